@@ -9,14 +9,17 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.names import RULES_TOPIC
+from logctl.client.service_records import customary_format
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.selection import select_topic
 from logctl.services.backup.model.store import BackupStore
+from logctl.services.mirror.admin.connector_effects import registry_changes, registry_urls, stored_connectors
 from logctl.services.sql.admin.definitions.store import read_definitions
-from logctl.services.sql.admin.queries.recomputing import RECOMPUTING_COSTS, recomputing_steps
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
+from logctl.services.sql.admin.queries.recomputing import input_histories, recovery_advice
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.input_history import InputHistory
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
 from logctl.wire.primitives import uuid_text
 
@@ -34,7 +37,15 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
             f"the backup, that application repeats its last transactions, and writes their results twice"
         )
     if topics:
-        yield from _query_warnings(session, store, topics)
+        groups = {step.arguments["topic"]["name"]: step.arguments["groups"] for step in steps}
+        session.deadline.renew()
+        try:
+            yield from _query_warnings(session, store, topics, groups)
+        except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
+            yield f"cannot check whether SQL queries use the restored topics: {error.message}"
+    for name, topic in topics.items():
+        if (known := customary_format(name)) and known.role == "config":
+            yield from _connector_warnings(session, store, topic)
 
 
 def service_topic_warnings(reasons: Mapping[str, str]) -> Iterator[str]:
@@ -59,14 +70,24 @@ def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:
     return any(batch.header.is_transactional for batch in saved_batches(store, newest))
 
 
-def _query_warnings(session: Session, store: BackupStore, topics: Mapping[str, SavedTopic]) -> Iterator[str]:
-    session.deadline.renew()
+def _connector_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[str]:
+    """Yield a warning for each connector in a config topic that names another registry than this cluster's."""
+    newest = {bytes(record.key or b""): record.value for record in saved_records(store, extents_of([topic]))}
+    connectors, _ = stored_connectors({key: bytes(value) for key, value in newest.items() if value})
+    for name, keys, command in registry_changes(connectors, registry_urls(session)):
+        yield (
+            f"connector {name} keeps the saved schema registry in {join_names(keys, 10)}; to use this cluster's "
+            f"registry, run {with_commands_for(session.target, command)} once the worker runs"
+        )
+
+
+def _query_warnings(
+    session: Session, store: BackupStore, topics: Mapping[str, SavedTopic], groups: Mapping[str, Sequence[str]]
+) -> Iterator[str]:
+    """Yield a warning for the queries that use the topics. `groups`: those that get offsets, by topic."""
     try:
         definitions = _saved_definitions(store, topics) or read_definitions(session.cluster, session.deadline)
     except AccessDenied:  # also the answer of a cluster without SQL
-        return
-    except (OperationFailed, DeadlineExceeded) as error:
-        yield f"cannot check whether SQL queries use the restored topics: {error.message}"
         return
     queries = list(definitions.queries.values())
     changed = set(topics)
@@ -75,14 +96,28 @@ def _query_warnings(session: Session, store: BackupStore, topics: Mapping[str, S
             topic.name: uuid_text(topic.topic_id) for topic in session.cluster.refresh(session.deadline, None).topics
         }
         changed |= {name for query in queries for name, known in query.topic_ids.items() if ids.get(name) != known}
+
+    def has_offsets(query: QueryDefinition) -> bool:
+        streams = changed.intersection(relation.topic for relation in query.inputs if relation.kind == "STREAM")
+        return all(
+            query.group_id in groups.get(name, ()) and query.group_id in topics[name]["groups"] for name in streams
+        )
+
     if failing := [query for query in queries if any(topic in changed for _, topic in query.topic_rights)]:
-        commands = with_commands_for(session.target, ", ".join(recomputing_steps(failing, queries)))
+        histories = input_histories(session, queries) | {name: _history(topic) for name, topic in topics.items()}
+        advice = recovery_advice(failing, queries, histories, has_offsets, "after the restore")
         yield (
             f"these SQL queries will fail, because a query cannot continue on a restored topic: "
-            f"{', '.join(query.id for query in failing)}. To replace their results, run after the restore: "
-            f"{commands}. {RECOMPUTING_COSTS}; "
-            "to keep those and skip the unread records, only restart these queries, with --from latest"
+            f"{', '.join(query.id for query in failing)}; {with_commands_for(session.target, advice)}"
         )
+
+
+def _history(topic: SavedTopic) -> InputHistory:
+    firsts = (
+        min((extent["first_offset"] for extent in partition["extents"]), default=partition["end_offset"])
+        for partition in topic["partitions"]
+    )
+    return InputHistory(topic["effective"].get("cleanup.policy"), tuple(firsts), topic["id"])
 
 
 def _saved_definitions(store: BackupStore, topics: Mapping[str, SavedTopic]) -> SqlDefinitions | None:

@@ -7,14 +7,14 @@ value of a connector's setting is shown.
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
+from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.routing import Cluster
 from logctl.client.service_records import customary_format
@@ -48,23 +48,26 @@ def connector_consequences(
         roles = {name: entry.format.role for name, entry in recognised.items() if entry.format and entry.is_certain}
         offset_topics = sorted(name for name, role in roles.items() if role == "offset" and name not in copied)
         for topic in sorted(name for name, role in roles.items() if role == "config"):
-            connectors, halted = _connectors(session, cluster, topic)
+            stored = NewestValues(cluster, topic)
+            stored.catch_up(session.deadline, 1.0)
+            connectors, halted = stored_connectors(stored.values)
             if topic in copied and not definition.has_prefix:
-                yield from carried_consequences(connectors, definition, offset_topics, _registry_urls(session))
-                yield from _start_consequences(session, connectors, halted, is_source_lost=source is None)
+                for entry in (
+                    *carried_consequences(connectors, definition, offset_topics, registry_urls(session)),
+                    *_start_consequences(connectors, halted, is_source_lost=source is None),
+                ):
+                    yield entry._replace(advice=with_commands_for(session.target, entry.advice))
             else:
                 yield from left_consequences(connectors, [topic, *offset_topics], copied)
     except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
         yield unknown(f"cannot check whether connectors use the mirrored topics: {error.message}")
 
 
-def _connectors(session: Session, cluster: Cluster, topic: str) -> tuple[dict[str, ConnectorSettings], set[str]]:
-    """Return the connectors' settings, and the names of the paused and the stopped connectors."""
-    stored = NewestValues(cluster, topic)
-    stored.catch_up(session.deadline, 1.0)
+def stored_connectors(values: Mapping[bytes, bytes]) -> tuple[dict[str, ConnectorSettings], set[str]]:
+    """Return the connectors' settings in a config topic's newest values, and the paused and stopped connectors."""
     connectors: dict[str, ConnectorSettings] = {}
     halted = set()
-    for key, value in sorted(stored.values.items()):
+    for key, value in sorted(values.items()):
         if key.startswith((_KEY_PREFIX, _STATE_PREFIX)):
             with suppress(ValueError, TypeError, KeyError, AttributeError, RecursionError):
                 document = json.loads(value)
@@ -77,7 +80,7 @@ def _connectors(session: Session, cluster: Cluster, topic: str) -> tuple[dict[st
 
 
 def _start_consequences(
-    session: Session, connectors: Mapping[str, ConnectorSettings], halted: Collection[str], *, is_source_lost: bool
+    connectors: Mapping[str, ConnectorSettings], halted: Collection[str], *, is_source_lost: bool
 ) -> Iterator[Consequence]:
     """Yield which connectors start by themselves, and which source connectors may have stale offsets."""
     if running := [name for name in connectors if name not in halted]:
@@ -86,8 +89,7 @@ def _start_consequences(
         yield _warning("connectors-start-with-worker", running, effect, advice)
     for name in (name for name, settings in connectors.items() if is_source_lost and not _is_sink(settings)):
         commands = ", ".join(
-            f"`{command_for(session.target, shell_words.join(['logctl', 'connector', verb, name]))}`"
-            for verb in ("stop", "reset-offsets", "resume")
+            f"`{shell_words.join(['logctl', 'connector', verb, name])}`" for verb in ("stop", "reset-offsets", "resume")
         )
         effect = (
             "the copied offsets may be stale, so the connector can fail, repeat records, or miss the changes that "
@@ -100,7 +102,7 @@ def _start_consequences(
         yield _warning("connector-offsets-stale", [name], effect, advice)
 
 
-def _registry_urls(session: Session) -> list[str]:
+def registry_urls(session: Session) -> list[str]:
     """Return the addresses of the target's registry; empty if they are unknown."""
     try:
         service = find_service(session, REGISTRY)
@@ -149,11 +151,26 @@ def left_consequences(
         yield _warning("connectors-left", names, effect, advice)
 
 
+def registry_changes(
+    connectors: Mapping[str, ConnectorSettings], urls: Sequence[str]
+) -> Iterator[tuple[str, list[str], str]]:
+    """Yield each connector that names none of the registry's `urls`, with those settings and the correcting command."""
+    for name, settings in connectors.items():
+        keys = [
+            key
+            for key, value in settings.items()
+            if key.endswith("schema.registry.url") and _listed(value).isdisjoint(url.rstrip("/") for url in urls)
+        ]
+        if keys:
+            pairs = (f"{key}={','.join(urls) or 'URL'}" for key in keys)
+            yield name, keys, f"`{shell_words.join(['logctl', 'connector', 'set', name, *pairs])}`"
+
+
 def carried_consequences(
     connectors: Mapping[str, ConnectorSettings],
     definition: MirrorDefinition,
     uncopied_offset_topics: Collection[str],
-    registry_urls: list[str],
+    urls: list[str],
 ) -> Iterator[Consequence]:
     """Yield what the copied connectors lack on the target, and their settings that name the source's servers."""
     sources = [name for name, settings in connectors.items() if not _is_sink(settings)]
@@ -168,17 +185,9 @@ def carried_consequences(
             yield _warning(
                 "connector-group-left", [name], effect, f"first run the mirror with groups that include {group}"
             )
-        registries = [
-            key
-            for key, value in settings.items()
-            if key.endswith("schema.registry.url")
-            and _listed(value).isdisjoint(url.rstrip("/") for url in registry_urls)
-        ]
-        if registries:
-            url = ",".join(registry_urls) or "URL"
-            command = shell_words.join(["logctl", "connector", "set", name, *(f"{key}={url}" for key in registries)])
-            effect = f"the copy keeps the source's schema registry in {join_names(registries, 10)}"
-            advice = f"to use the target's registry, run `{command}` on the target once its worker runs"
+        for _, keys, command in registry_changes({name: settings}, urls):
+            effect = f"the copy keeps the source's schema registry in {join_names(keys, 10)}"
+            advice = f"to use the target's registry, run {command} on the target once its worker runs"
             yield _warning("connector-keeps-registry", [name], effect, advice)
         if brokers := [key for key in settings if key.endswith("bootstrap.servers")]:
             effect = f"the copy keeps the brokers' addresses in {join_names(brokers, 10)}"

@@ -21,6 +21,7 @@ from logctl.services.mirror.admin.service_effects import failovers_in
 from logctl.services.mirror.model.control import read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.progress import UnmatchedRecords
 from logctl.services.mirror.model.source_starts import SourceStarts
 from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.services.mirror.model.topic_settings import RETENTION_BYTES, RETENTION_MS, expires_by_time
@@ -104,14 +105,23 @@ def _untrimmed(
             expired = {number for (_, number), spot in unexpired.items() if not 0 <= spot.offset < spans[number].stop}
             spans = {number: span for number, span in spans.items() if number not in expired}
         if spans:
-            kept = [(positions[topic, n].target_only, span) for n, span in spans.items() if (topic, n) in positions]
-            has_kept = any(own.records and own.first < span.stop and span.start < own.end for own, span in kept)
+            own = {n: positions[topic, n].target_only for n in spans if (topic, n) in positions}
+            kept = {n: _part_in(records, spans[n]) for n, records in own.items() if records.records}
             is_size_limited = int(values.get(RETENTION_BYTES, "-1")) >= 0
-            yield _trim_consequence(copy, spans, has_kept=has_kept, is_size_limited=is_size_limited)
+            yield _trim_consequence(
+                copy, spans, {n: part for n, part in kept.items() if part.records}, is_size_limited=is_size_limited
+            )
 
 
-def _trim_consequence(copy: str, spans: Mapping[int, range], *, has_kept: bool, is_size_limited: bool) -> Consequence:
-    """`has_kept`: the spans also hold records that only the target has ever had."""
+def _part_in(records: UnmatchedRecords, span: range) -> UnmatchedRecords:
+    first, end = max(records.first, span.start), min(records.end, span.stop)
+    return UnmatchedRecords(first, end, max(0, min(records.records, end - first)))
+
+
+def _trim_consequence(
+    copy: str, spans: Mapping[int, range], kept: Mapping[int, UnmatchedRecords], *, is_size_limited: bool
+) -> Consequence:
+    """Return the consequence for a copy's surplus. `kept`: the records in the spans that only the target has had."""
     records = sum(map(len, spans.values()))
     cause = f"by a trim or by {RETENTION_BYTES}" if is_size_limited else "before they expired"
     message = (
@@ -120,7 +130,14 @@ def _trim_consequence(copy: str, spans: Mapping[int, range], *, has_kept: bool, 
     )
     commands = (f"`logctl topic trim {copy}:{number} --before-offset {span.stop}`" for number, span in spans.items())
     advice = f"to delete the old records, run after the failover and before the consumers start: {', '.join(commands)}"
-    if has_kept:
-        advice += "; that also deletes records which `mirror resume` has kept, and which the source never had"
+    if kept:
+        offsets = ",".join(f"{number}:{span.first}-{span.end}" for number, span in kept.items())
+        advice = (
+            "the trim also deletes records which `mirror resume` has kept, and which the source never had, so first "
+            f"save the output of `logctl record consume {copy} --offsets {offsets} --isolation read_committed -o json`"
+            f"; {advice}; then give the saved output to `logctl record produce {copy} --json`"
+        )
+        if any(span.records < span.end - span.first for span in kept.values()):
+            advice += "; the output also holds copied records, so remove those first"
     severity = Severity.NOTE if is_size_limited else Severity.WARNING
     return Consequence("copies-not-trimmed", severity, message, {"topic": copy, "records": records}, advice)

@@ -10,6 +10,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.plugins import group_prefixes
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
@@ -113,6 +114,14 @@ def _passed_warning(group: str, topic: str, spans: Mapping[int, UnmatchedRecords
         f"to replay the records, give the group's application the output of "
         f"`logctl record consume {topic} --offsets {offsets} --isolation read_committed -o json`"
     )
-    if any(span.records < span.end - span.first for span in spans.values()):
+    if prefix := next(filter(group.startswith, group_prefixes()), None):
+        advice = (
+            "a SQL query cannot replay single records: the results that it has written for them on the target are kept "
+            "records of its result topic, so save those before any trim of that topic; records that have no result "
+            "yet get one only if you empty that topic and restart the query from the earliest offset, so first read "
+            f"what `logctl sql query restart {group.removeprefix(prefix)} --from earliest --dry-run` says "
+            "after the failover"
+        )
+    elif any(span.records < span.end - span.first for span in spans.values()):
         advice += "; these offsets also hold copied records, which the group may have read"
     return warning("kept-records-passed", message, advice, group=group, topic=topic, records=records, offsets=offsets)

@@ -69,8 +69,7 @@ def _other_input(cluster: Cluster, query: QueryDefinition, topic: str, deadline:
         return QueryFailed(f"the query's input topic {topic} was deleted and created again")
     return QueryFailed(  # `sql query describe` replaces this advice with the one that fits the mirror's end
         copied_problem(mirror, topic),
-        f"after the mirror's failover, restart the query as the failover's preview says, or empty topic "
-        f"{query.sink.topic} with `logctl topic trim` and restart the query with --from earliest",
+        "after the mirror's failover, restart the query as the failover's preview says",
     )
 
 

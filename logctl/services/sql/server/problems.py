@@ -13,6 +13,7 @@ from logctl.client.producing.transaction_errors import ProducerFenced, Transacti
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
+from logctl.services.sql.model.input_history import result_changes
 from logctl.services.sql.model.status import clock_advice, skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
@@ -77,12 +78,19 @@ def is_out_of_memory(error: Exception) -> bool:
 
 
 def restart_advice(query: QueryDefinition) -> str:
-    return (
-        f"restart the query with empty state: `logctl sql query restart {query.id} --from earliest` writes all results "
-        f"again, so first empty topic {query.sink.topic} with `logctl topic trim`, and treat the queries that read it "
-        "alike; --from latest skips the unread records; --from committed repeats no record, unless an input topic was "
-        "restored or created again"
+    """Return the ways to restart a failed query. The one that keeps a stream's results is first if they can change."""
+    command = f"logctl sql query restart {query.id}"
+    changes = "".join(f"; {sentence}" for sentence in result_changes(query, {}, query))
+    replacing = (
+        f"`{command} --from earliest` writes all results again, so first empty topic {query.sink.topic} with "
+        f"`logctl topic trim`, and treat the queries that read it alike{changes}"
     )
+    keeping = (
+        f"`{command} --from committed` keeps the existing results and repeats no record, unless an input topic was "
+        "created again without the query's latest offsets; --from latest skips the unread records"
+    )
+    ways = (keeping, replacing) if changes and query.sink.kind == "STREAM" else (replacing, keeping)
+    return f"restart the query with empty state: {'; '.join(ways)}"
 
 
 def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:

@@ -195,3 +195,32 @@ def test_the_documented_rights_suffice(operator) -> None:
     finally:
         for acl in acls:
             operator.run("acl", "revoke", *acl)
+
+
+def test_a_join_with_a_compacted_table_keeps_its_results_after_an_undo(operator, tmp_path) -> None:
+    operator.environment["LOGCTL_BACKUP_STORE"] = str(tmp_path)
+    operator.run("topic", "create", "rates", "--config", "cleanup.policy=compact")
+    operator.produce("orders", *[order("a", 1)] * 6)
+    rates = "CREATE TABLE rates (id STRING PRIMARY KEY, rate INT) WITH (KAFKA_TOPIC='rates', VALUE_FORMAT='JSON')"
+    join = "STREAM priced AS SELECT o.customer, rate FROM orders o JOIN rates r ON o.customer = r.id"
+    operator.apply(ORDERS, rates, f"CREATE {join}")
+    commit(operator, "PRICED", 4)
+    previews = [
+        operator.run("query", "restart", "priced", "--from", "earliest", "--dry-run"),
+        operator.sql(f"CREATE OR REPLACE {join} WHERE rate > 0", "--dry-run"),
+    ]
+    operator.run("topic", "delete", "orders", "-y")
+    previews.append(operator.run("audit", "undo", "last", "-y"))
+    for preview in previews:
+        said = " ".join((preview.out + preview.err).split())
+        assert "topic rates, so old records are joined with the current rows" in said
+        assert "keep the existing results" in said
+    assert said.index("--from committed") < said.index("topic trim")
+    operator.run("query", "restart", "priced", "--from", "committed", "-y")
+    assert operator.query("PRICED").start_offsets["orders"] == (4, 0)
+    commit(operator, "PRICED", 5)
+    operator.run("topic", "delete", "orders", "-y")
+    operator.run("topic", "create", "orders", "--partitions", "2")
+    operator.produce("orders", *[order("a", 1)] * 6)
+    operator.run("query", "restart", "priced", "--from", "committed", "-y")
+    assert operator.query("PRICED").start_offsets["orders"] == (0, 0)

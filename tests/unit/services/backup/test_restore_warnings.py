@@ -1,8 +1,12 @@
 """A whole restore states its refusals first, and names the topics of services together."""
 
+from unittest.mock import Mock
+
 from logctl.admin.changes.operation import Plan, ReadyPlan
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.errors import Declined
 from logctl.services.backup.admin import application_warnings
+from logctl.services.backup.admin.gaps import deleted_topics
 from logctl.services.backup.admin.refusals import PartialRestore
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
 
@@ -17,3 +21,18 @@ def test_the_topics_of_services_share_their_warnings():
     state, others = application_warnings.service_topic_warnings(dict.fromkeys(names, "it holds state"))
     assert "SQL queries start without state" in state
     assert all(word in others for word in ("_schemas", "connect-configs", "--topic"))
+
+
+def test_the_changelog_of_an_ended_query_is_no_lost_topic():
+    names = ["orders", f"{CHANGELOG_PREFIX}Q1"]
+    [warning] = deleted_topics([{"id": "p", "topics": names, "deletion": "", "warnings": []}], names)
+    assert "topic orders was deleted" in warning
+
+
+def test_a_restored_connector_that_names_another_registry_gets_the_command(monkeypatch):
+    value = b'{"properties": {"value.converter.schema.registry.url": "http://old"}}'
+    monkeypatch.setattr(application_warnings, "saved_records", lambda *_: [Mock(key=b"connector-out", value=value)])
+    monkeypatch.setattr(application_warnings, "registry_urls", lambda _: ["http://new"])
+    session = Mock(target=ClusterTarget(context="new"))
+    [warning] = application_warnings._connector_warnings(session, Mock(), {"partitions": []})
+    assert "`logctl connector set out value.converter.schema.registry.url=http://new -C new`" in warning

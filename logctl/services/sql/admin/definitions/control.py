@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from typing import NamedTuple
 
@@ -13,6 +13,7 @@ from logctl.admin.contexts.target_flags import command_for, with_commands_for
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.mirror.model.local_copies import LocalCopies
 from logctl.services.sql.admin.answer import SqlOptions
@@ -30,9 +31,11 @@ from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_ed
 from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
 from logctl.services.sql.admin.queries.mirror_advice import MirroredQueries
 from logctl.services.sql.admin.queries.positions import committed_offsets, kept_sink_partitions
+from logctl.services.sql.admin.queries.recomputing import input_histories
 from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.input_history import result_changes
 from logctl.services.sql.model.ksql.statements import DropStatement
 from logctl.services.sql.model.mirrored import (
     competing_mirror,
@@ -196,6 +199,8 @@ class RestartQuery(NamedTuple):
         if self.start == "committed":
             offsets, lost = _after_commits(session, old, topics, offsets, mirrored)
             warnings += lost
+        elif self.start == "earliest":
+            warnings += _changed_results(session, old)
         sink_partitions, unknown = kept_sink_partitions(session.cluster, old, sink_topic, session.deadline)
         warnings += unknown
         new = old._replace(
@@ -267,6 +272,15 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     )
 
 
+def _changed_results(session: Session, query: QueryDefinition) -> list[str]:
+    """Return a warning if computing the query's results again can change them."""
+    changes = "; ".join(result_changes(query, input_histories(session, [query]), query))
+    if changes and query.sink.kind == "STREAM":
+        start = "committed" if query.engine == "logctl" else "latest"
+        changes += f"; to keep the existing results, do not empty topic {query.sink.topic}, and use --from {start}"
+    return [changes] if changes else []
+
+
 def _has_moved_offsets(query: QueryDefinition, topic: str, mirrors: Sequence[LocalCopies], remedy: str | None) -> bool:
     """Return whether a failover has translated the query's offsets in this input. Raises OperationFailed for a mirror's
     copy without such offsets. `remedy`: the advice if the mirror's source was lost."""
@@ -289,6 +303,14 @@ def _has_moved_offsets(query: QueryDefinition, topic: str, mirrors: Sequence[Loc
     return True
 
 
+def _has_restored_offsets(session: Session, topic: Topic, committed: Mapping[TopicPartition, int]) -> bool:
+    """Return whether the group has offsets that fit a topic which was created again. A topic's deletion removes the
+    offsets, and the service commits none in the new topic."""
+    ends = [end for _, end in new_queries.record_ranges(session, topic)]
+    fits = [committed[topic.name, n] <= end for n, end in enumerate(ends) if (topic.name, n) in committed]
+    return bool(fits) and all(fits)
+
+
 def _after_commits(
     session: Session,
     query: QueryDefinition,
@@ -308,14 +330,21 @@ def _after_commits(
         advice = with_commands_for(session.target, skipping_advice(query))
         warnings.append(f"{doubling_problem(query, mirror)}; instead, {advice}")
     for name in (name for name in topics if name not in whole):
+        starts = [query.start_offset(name, n) for n in range(len(firsts[name]))]
         if query.topic_ids.get(name) != ids.get(name) and not _has_moved_offsets(query, name, mirrored.mirrors, remedy):
+            if not _has_restored_offsets(session, topics[name], committed):
+                warnings.append(
+                    f"topic {name} was deleted and created again, so the SQL query reads it from its beginning; if the "
+                    f"topic was restored from a backup or copied by a mirror, {label(query.sink)} gets the earlier "
+                    "results a second time"
+                )
+                continue
             warnings.append(
-                f"topic {name} was deleted and created again, so the SQL query reads it from its beginning; if the "
-                f"topic was restored from a backup or copied by a mirror, {label(query.sink)} gets the earlier results "
-                "a second time"
+                f"topic {name} was created again, and the SQL query continues at the offsets that were restored or set "
+                f"since; if these are older than the results, {label(query.sink)} gets some results a second time"
             )
-            continue
-        wanted = [committed.get((name, n), query.start_offset(name, n)) for n in range(len(firsts[name]))]
+            starts = list(firsts[name])
+        wanted = [committed.get((name, n), start) for n, start in enumerate(starts)]
         offsets[name] = tuple(map(max, wanted, firsts[name]))
         if gone := sum(offsets[name]) - sum(wanted):
             warnings.append(f"the SQL query skips {counted(gone, 'unread offset')} that topic {name} no longer has")

@@ -13,7 +13,6 @@ from copy import deepcopy
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.plans import edit_plan, stop_plans
@@ -32,6 +31,7 @@ from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.evolution import continued_query
 from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, record_parts
+from logctl.services.sql.model.input_history import InputHistory, result_changes
 from logctl.services.sql.model.status import EARLIER_SERVICE, UPGRADE_SERVICE
 
 
@@ -97,7 +97,8 @@ class Replacements:
             + (", and no tombstones for the rows that are gone" if old.kind == "TABLE" else "")
             + "; rows from INSERT and from other producers are lost"
         )
-        self.warnings += _loss_warnings(query, new, input_settings)
+        if changes := "; ".join(_changes(query, new, input_settings)):
+            self.warnings.append(f"{changes}; to keep the existing results, give the new query another name and topic")
         self.emptied_topics.add(old.topic)
         is_placed = old.kind == "TABLE" and new.engine == "logctl"
         return new._replace(sink_partitions=len(topic.partitions), has_own_topic=True) if is_placed else new
@@ -166,20 +167,15 @@ class Replacements:
         ]
 
 
-def _loss_warnings(
+def _changes(
     old: QueryDefinition | None, new: QueryDefinition, input_settings: Mapping[str, Mapping[str, str]]
 ) -> Iterator[str]:
-    """Yield a warning for each input of which the new query cannot read all that the old query has read."""
-    lacks = f"so {label(new.sink)} may lose results for good"
-    streams = {relation.topic for relation in new.inputs if relation.kind == "STREAM"}
+    """Yield how the results change because the new query cannot read all that the old query has read."""
+    histories = {}
     for topic, starts in new.start_offsets.items():
-        policy = input_settings[topic].get("cleanup.policy", "delete")
-        gone = sum(
-            max(0, start - (old.start_offset(topic, number) if old else 0)) for number, start in enumerate(starts)
+        histories[topic] = InputHistory(
+            input_settings[topic].get("cleanup.policy", "delete"), starts, new.topic_ids.get(topic)
         )
         if old and old.topic_ids.get(topic) not in (None, new.topic_ids.get(topic)):
-            yield f"topic {topic} was deleted and created again, {lacks}"
-        elif gone and (topic in streams or "delete" in policy):
-            yield f"the new query starts after {counted(gone, 'deleted or skipped offset')} of topic {topic}, {lacks}"
-        elif "compact" in policy and streams:
-            yield f"compaction removes the earlier records of each key from topic {topic}, {lacks}"
+            yield f"topic {topic} was deleted and created again, so {label(new.sink)} may lose results for good"
+    yield from result_changes(new, histories, old)

@@ -20,8 +20,9 @@ from logctl.services.mirror.model.local_copies import local_copies
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.queries.mirror_advice import INEXACT_AFTER_LOSS, advice_after_loss
 from logctl.services.sql.admin.queries.positions import query_positions
-from logctl.services.sql.admin.queries.recomputing import writers_first
+from logctl.services.sql.admin.queries.recomputing import input_histories, writers_first
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.services.sql.model.input_history import result_changes
 from logctl.services.sql.model.mirrored import competing_mirror, restart_command, skipping_advice
 from logctl.wire.primitives import uuid_text
 
@@ -48,7 +49,7 @@ def _query_consequences(
         affected = [query for query in on_source if any(topic in copied for topic in query.input_topics)]
         if is_carried:
             moving = [query for query in affected if query.id not in {entry.id for entry in own}]
-            yield from _of_carried(moving, on_source, definition, copied, is_source_lost=source is None)
+            yield from _of_carried(session, moving, on_source, definition, copied, is_source_lost=source is None)
         else:
             written = {query.sink.topic for query in own}
             yield from _of_left([query for query in affected if query.sink.topic not in written], definition)
@@ -94,6 +95,7 @@ def _of_left(queries: Sequence[QueryDefinition], definition: MirrorDefinition) -
 
 
 def _of_carried(
+    session: Session,
     queries: Sequence[QueryDefinition],
     all_queries: Sequence[QueryDefinition],
     definition: MirrorDefinition,
@@ -107,10 +109,15 @@ def _of_carried(
         lacking = [query for query in queries if any(topic in missing for _, topic in query.topic_rights)]
         effect = f"the mirror does not copy {join_names(missing, 10)}, which the queries read or write"
         yield _warning("sql-topics-left-out", lacking, effect, "first run the mirror with these topics too")
+
+    def has_offsets(query: QueryDefinition) -> bool:
+        return is_followed(definition, query.group_id)
+
     if is_source_lost:
-        yield _warning("sql-inconsistent-results", queries, INEXACT_AFTER_LOSS, advice_after_loss(queries, all_queries))
+        advice = advice_after_loss(session, queries, all_queries, has_offsets)
+        yield _warning("sql-inconsistent-results", queries, INEXACT_AFTER_LOSS, advice)
         return
-    commands = [restart_command(query, has_moved_offsets=is_followed(definition, query.group_id)) for query in queries]
+    commands = [restart_command(query, has_moved_offsets=has_offsets(query)) for query in queries]
     effect = "the definitions are copied, but no query runs on the target until it is restarted"
     advice = f"after the failover and before the producers start, run on the target: {', '.join(commands)}"
     yield _warning("sql-restart-needed", queries, effect, advice)
@@ -119,7 +126,9 @@ def _of_carried(
             "the restart computes each table again, so its readers get the rows again, and input that has expired no "
             "longer counts"
         )
-        yield _warning("sql-tables-recomputed", tables, effect, "")
+        histories = input_histories(session, tables)
+        changes = (sentence for query in tables for sentence in result_changes(query, histories, query))
+        yield _warning("sql-tables-recomputed", tables, "; ".join((effect, *changes)), "")
     if joins := [query for query in queries if _joins_streams(query)]:
         effect = "the restarted join of streams does not pair a record from before the failover with a later record"
         yield _warning("sql-join-state-left", joins, effect, "")

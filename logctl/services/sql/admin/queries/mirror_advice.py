@@ -5,12 +5,12 @@ The advice depends on how the mirror ends. It is therefore made when it is shown
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.services.mirror.model.local_copies import LocalCopies, local_copies
 from logctl.services.sql.admin.definitions.store import read_definitions
-from logctl.services.sql.admin.queries.recomputing import RECOMPUTING_COSTS, recomputing_steps, writers_first
+from logctl.services.sql.admin.queries.recomputing import input_histories, recovery_advice, writers_first
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.mirrored import (
     competing_mirror,
@@ -37,10 +37,15 @@ class CopiedQuery(NamedTuple):
     advice: str
 
 
-def advice_after_loss(copied: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> str:
+def advice_after_loss(
+    session: Session,
+    copied: Sequence[QueryDefinition],
+    queries: Sequence[QueryDefinition],
+    has_offsets: Callable[[QueryDefinition], bool],
+) -> str:
     """Return the remedy for the `copied` queries of a lost source. `queries`: all queries of the cluster."""
-    steps = ", ".join(recomputing_steps(copied, queries))
-    return f"to replace the results, run on the target after the failover: {steps}. {RECOMPUTING_COSTS}"
+    histories = input_histories(session, queries)
+    return recovery_advice(copied, queries, histories, has_offsets, "on the target after the failover")
 
 
 class MirroredQueries:
@@ -76,17 +81,18 @@ class MirroredQueries:
         if not mirror.phase.is_source_lost:
             return f"run {restart_command(query, has_moved_offsets=True)}"
         if mirror.mirror not in self._losses:
-            self._losses[mirror.mirror] = self._loss_advice(mirror.mirror)
+            self._losses[mirror.mirror] = self._loss_advice(mirror)
         return self._losses[mirror.mirror]
 
-    def _loss_advice(self, name: str) -> str:
+    def _loss_advice(self, lost: LocalCopies) -> str:
         """Return one remedy for all queries of the lost source, as the failover's preview does."""
         queries = writers_first(read_definitions(self._session.cluster, self._session.deadline).queries.values())
         mirrors = MirroredQueries(self._session, queries).mirrors
 
         def is_copied(query: QueryDefinition) -> bool:
             origins = (origin_mirror(query, topic, mirrors) for topic in query.input_topics)
-            return any(origin and origin.mirror == name for origin in origins)
+            return any(origin and origin.mirror == lost.mirror for origin in origins)
 
         copied = list(filter(is_copied, queries))
-        return f"the source cluster was lost: {INEXACT_AFTER_LOSS}; {advice_after_loss(copied, queries)}"
+        advice = advice_after_loss(self._session, copied, queries, lambda query: query.group_id in lost.phase.groups)
+        return f"the source cluster was lost: {INEXACT_AFTER_LOSS}; {advice}"

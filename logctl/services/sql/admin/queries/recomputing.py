@@ -1,17 +1,73 @@
-"""The commands with which an operator computes the results of queries again, without doubling any in their topics."""
+"""The advice for queries that cannot continue: to keep their results, or to compute them again without doubling any."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from typing import Final
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
 
+from logctl.client.admin.configs import TopicSettings, topic_settings
+from logctl.client.positions import ranges
 from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.input_history import InputHistory, result_changes
+from logctl.services.sql.model.mirrored import restart_command
+from logctl.wire.primitives import uuid_text
 
-RECOMPUTING_COSTS: Final = (
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+_COSTS: Final = (
     "Sink connectors and other groups that read the result topics then get all results again, so empty their "
     "destinations first; a mirror's target keeps the old results too, until you trim it. The trim also deletes rows "
     "of other producers, and results whose input has expired"
 )
+
+
+def input_histories(session: Session, queries: Iterable[QueryDefinition]) -> dict[str, InputHistory]:
+    """Return the history of each input topic that exists and that this user may describe."""
+    cluster, deadline = session.cluster, session.deadline
+    names = sorted({name for query in queries for name in query.input_topics})
+    topics = [topic for topic in cluster.refresh(deadline, names).topics if not topic.error_code]
+    partitions = {topic.name: [(topic.name, n) for n in range(len(topic.partitions))] for topic in topics}
+    held = ranges(cluster, [partition for each in partitions.values() for partition in each], False, deadline)
+    policies = {
+        name: settings.values.get("cleanup.policy")
+        for name, settings in topic_settings(cluster, partitions, deadline).items()
+        if isinstance(settings, TopicSettings)
+    }
+    return {
+        topic.name: InputHistory(
+            policies.get(topic.name),
+            tuple(held[partition].first for partition in partitions[topic.name]),
+            uuid_text(topic.topic_id),
+        )
+        for topic in topics
+    }
+
+
+def recovery_advice(
+    failed: Sequence[QueryDefinition],
+    queries: Sequence[QueryDefinition],
+    histories: Mapping[str, InputHistory],
+    has_offsets: Callable[[QueryDefinition], bool],
+    when: str,
+) -> str:
+    """Return the remedy for the `failed` ones among all `queries`. If computing again would change a stream's results,
+    the way that keeps them comes first. `has_offsets`: whether a query has committed offsets in its present inputs."""
+    affected = _affected(failed, queries)
+    changes = {query.id: list(result_changes(query, histories, query)) for query in affected}
+    replacing = f"run {when}: {', '.join(recomputing_steps(failed, queries))}. {_COSTS}"
+    reasons = "; ".join(sentence for sentences in changes.values() for sentence in sentences)
+    changed = f"computing the results again can change them: {reasons}. " if reasons else ""
+    if not any(changes[query.id] for query in affected if query.sink.kind == "STREAM"):
+        skipping = "to keep those and skip the unread records, only restart these queries, with --from latest"
+        return f"{changed}{'To' if changed else 'to'} replace the results, {replacing}; {skipping}"
+    restarts = (restart_command(query, has_moved_offsets=has_offsets(query)) for query in failed)
+    return (
+        f"{changed}To keep the existing results of streams, run {when}: "
+        f"{', '.join((*_pausing_steps(failed), *restarts))}. With --from committed, results are repeated or missing "
+        "only as far as the offsets are older or newer than the results; --from latest skips the unread records. "
+        f"To replace the results instead, {replacing}"
+    )
 
 
 def upstream_queries(queries: Iterable[QueryDefinition], topic: str) -> list[QueryDefinition]:
@@ -37,16 +93,26 @@ def writers_first(queries: Collection[QueryDefinition]) -> list[QueryDefinition]
     return list(ordered.values())
 
 
-def recomputing_steps(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> Iterator[str]:
-    """Yield the steps for the failed queries, and for all queries that read or write an emptied result topic."""
+def _affected(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> list[QueryDefinition]:
+    """Return the failed queries, and all queries that read or write an emptied result topic."""
     affected = list(failed)
     for query in affected:  # which grows meanwhile
         users = (other for other in queries if query.sink.topic in (*other.input_topics, other.sink.topic))
         affected += [other for other in users if other not in affected]
-    pausable = [query for query in affected if query.engine == "logctl"]
-    if pausable:
-        yield f"`logctl sql query pause {' '.join(query.id for query in pausable)}`"
+    return affected
+
+
+def _pausing_steps(queries: Sequence[QueryDefinition]) -> Iterator[str]:
+    if ids := [query.id for query in queries if query.engine == "logctl"]:
+        yield f"`logctl sql query pause {' '.join(ids)}`"
         yield "`logctl sql query list` until they have stopped"
+
+
+def recomputing_steps(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> Iterator[str]:
+    """Yield the steps for the failed queries, and for all queries that read or write an emptied result topic."""
+    affected = _affected(failed, queries)
+    pausable = [query for query in affected if query.engine == "logctl"]
+    yield from _pausing_steps(affected)
     for topic in dict.fromkeys(query.sink.topic for query in affected):
         yield f"`logctl topic trim {topic} --to-latest`"
     jobs = [query for query in reversed(affected) if query not in pausable]
