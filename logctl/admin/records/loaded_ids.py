@@ -11,7 +11,7 @@ from uuid import UUID
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.records.registry_look_up import look_up
-from logctl.common.errors import LogctlError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import NewRecord
 
@@ -40,8 +40,11 @@ class LoadedIds:
         self._seen: dict[bool, set[_Use]] = {False: set(), True: set()}
         self._obstacle = ""
 
-    def check(self, record: NewRecord, source_topic: str) -> None:
-        """Warn of the record's ids that do not fit the registry. `source_topic`: the exported topic, or ''."""
+    def check(self, record: NewRecord, source_topic: str, decoded_parts: Collection[str], line: int) -> None:
+        """Warn of the record's ids that do not fit the registry. `source_topic`: the exported topic, or ''.
+
+        Raises UsageError for such an id of the `decoded_parts`, which the line has as JSON, because an option encodes
+        those parts rightly."""
         for part in self._parts:
             if (found := _use_of(record, part)) is None:
                 continue
@@ -56,6 +59,12 @@ class LoadedIds:
                 continue
             if not self._obstacle and (fault := self._ask(use, payload, source_topic)):
                 suffix = "-key" if part == "key" else ""
+                if part in decoded_parts:
+                    id_option = "--key-schema-id" if part == "key" else "--schema-id"
+                    hint = f"give --encode{suffix} to use the topic's schema, or name a schema with {id_option}"
+                    raise UsageError(
+                        f"the {part} has the schema id {use.schema}, but {fault}", hint, where=f"line {line}"
+                    )
                 self._session.front_end.warn(
                     f"the input has {part}s with the schema id {use.schema}, but {fault}; if the id comes from another "
                     "registry, consumers will misread these records or fail: export with "

@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.copying.origins import RecordOrigin, origin_of
 from logctl.admin.records.key_placement import newest_records
 from logctl.admin.records.loaded_ids import LoadedIds
-from logctl.admin.records.text import Parsed
+from logctl.admin.records.text import DecodedJson, Forms, Parsed
 from logctl.cli.shell.output import note
 from logctl.client.deadline import Deadline
 from logctl.common.system import shell_words
@@ -38,7 +38,8 @@ class LoadChecks:
                 "data; `logctl record copy` copies the stored data",
             )
         encoded, source = encode(parsed, line), getattr(parsed, "source_topic", "")
-        self._ids.check(encoded.record, source)
+        decoded_parts = [part for part in Forms._fields if isinstance(getattr(parsed.record, part), DecodedJson)]
+        self._ids.check(encoded.record, source, decoded_parts, line)
         self._first_source = self._first_source or source
         if source not in ("", self._first_source):
             self._warn_once("topics", _merged_topics_warning(self._topic, self._first_source, source))
