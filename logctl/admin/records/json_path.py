@@ -31,7 +31,9 @@ class JsonPathStep(NamedTuple):
     def places(self, node: Any, folded_names: Collection[str] = ()) -> Iterator[Place]:
         """`folded_names`: match these names in any case, instead of the step's name."""
         for one in _with_descendants(node) if self.deep else (node,):
-            if isinstance(one, dict):
+            if _is_branch(one) and not (self.deep or folded_names or self.key is None or self.key in one):
+                yield from self.places(*one.values())
+            elif isinstance(one, dict):
                 if self.key is None:
                     yield from ((one, name) for name in one)
                 elif folded_names:
@@ -51,8 +53,9 @@ class JsonPath(NamedTuple):
     steps: tuple[JsonPathStep, ...] = ()
 
     def found(self, document: Any) -> list[Any]:
-        """The values that the path leads to."""
-        return [holder[key] for holder, key in self._places([document], None)]
+        """Return the values that the path leads to. A path may name the branch of an Avro union, or omit that name."""
+        values = (holder[key] for holder, key in self._places([document], None))
+        return [next(iter(value.values())) if _is_branch(value) else value for value in values]
 
     def replaced(self, document: Any, substitute: Any, aliases: Aliases | None = None) -> tuple[Any, int]:
         """The document with `substitute` in place of these values, and how many there were. Changes the document.
@@ -70,6 +73,11 @@ class JsonPath(NamedTuple):
             names = _spellings(step.key, aliases) if aliases is not None and isinstance(step.key, str) else ()
             level = [place for holder, key in level for place in step.places(holder[key], names)]
         return level
+
+
+def _is_branch(node: Any) -> bool:
+    """Whether the node is a codec's `NamedBranch`, whose module is slow to import."""
+    return hasattr(node, "is_named_branch")
 
 
 def _folded(name: object) -> str:

@@ -170,7 +170,7 @@ def _with_branch_names(plain: Any, named: Any, keeps_all: bool) -> Any:
     if isinstance(named, NamedBranch):
         [(name, value)] = named.items()
         inner = _with_branch_names(plain, value, keeps_all)
-        return {name: inner} if keeps_all or not _has_mask(plain) else inner
+        return NamedBranch({name: inner}) if keeps_all or not _has_mask(plain) else inner
     if isinstance(plain, dict):
         return {name: _with_branch_names(value, named[name], keeps_all) for name, value in plain.items()}
     if isinstance(plain, list):

@@ -2,7 +2,7 @@
 
 The sample is spread evenly over the search: when it is full, every second record is dropped and the interval doubles.
 It also has the first record after each jump of the offsets, so that a small topic beside a large topic is represented.
-Its records are parsed only after an empty result, or for a negated field.
+Its records are parsed only when the search has ended.
 """
 
 from __future__ import annotations
@@ -92,18 +92,46 @@ class FieldSample:
         """Return the `advice` for the negated terms, which hold for every record if their field is mistyped."""
         return self._sentences(self._negated)
 
+    def partial_field_notes(self) -> list[str]:
+        """Return a sentence for each compared field that only some records with a schema have. An application reads a
+        default value in the other records, but no comparison holds there."""
+        notes = {}
+        for term in self.terms:
+            part, path = term.field.part, term.field.path
+            if not term.sign or path is None or len(path.steps) != 1:
+                continue
+            documents = self._documents([record for record in self._sampled() if self._has_schema(record, part)], part)
+            has_field = [bool(path.found(document)) for document in documents if type(document) is dict]
+            if any(has_field) and not all(has_field):
+                notes[term.name] = (
+                    f"the schema of some records lacks {term.name}, so no comparison holds for those records, "
+                    f"whatever default a later schema has: 'not {term.name}' finds them"
+                )
+        return list(map(neutral, notes.values()))
+
+    def _sampled(self) -> list[Record]:
+        return [*self._records, *(start for start in self._starts if start not in self._records)]
+
+    def _has_schema(self, record: Record, part: str) -> bool:
+        data = getattr(self._decoder.described(record), part)
+        return data is not None and (getattr(data, "needs_schema", False) or self._decoder.has_schema(data))
+
+    def _documents(self, records: Iterable[Record], part: str) -> list[Any]:
+        documents = []
+        for record in records:
+            with suppress(Unexamined, SchemaUnavailable):
+                documents.append(searched_document(record, part, self._decoder))
+        return documents
+
     def _sentences(self, terms: Iterable[FieldTerm]) -> str:
         return neutral("; ".join(dict.fromkeys(filter(None, map(self._sentence, terms)))))
 
     def _sentence(self, term: FieldTerm) -> str:
-        field, records = term.field, [*self._records, *(start for start in self._starts if start not in self._records)]
+        field, records = term.field, self._sampled()
         if field.part == HEADER:
             names = {name for record in records for name, _ in record.headers}
             return "" if field.header in names else _missing(len(records), "header", field.header, names)
-        documents = []
-        for record in records:
-            with suppress(Unexamined, SchemaUnavailable):
-                documents.append(searched_document(record, field.part, self._decoder))
+        documents = self._documents(records, field.part)
         if field.path is None:
             fields = [next(_paths(key, "key:$"), "") for key in documents if isinstance(key, dict)]
             is_plain_text = term.sign == "=" and not term.operand.startswith("*")

@@ -73,6 +73,7 @@ from logctl.admin.records.search_terms import (
     Unexamined,
 )
 from logctl.admin.records.search_tokens import ORDERS, STRING, SearchText, number_of
+from logctl.admin.records.text import DecodedJson
 from logctl.common.patterns import text_matcher
 from logctl.schemas.codecs.codec import NumberText, ProtobufDocument
 from logctl.wire.records import Record
@@ -198,6 +199,11 @@ class _Documents:
             self._last_compared = data, document
         return document
 
+    def written(self, data: bytes, part: str) -> Any:
+        """Return the fields that the record holds: without Protobuf's default values, and with Avro's branches."""
+        may_name_branches = isinstance(data, DecodedJson) and not data.message
+        return self.compared(data, part) if may_name_branches else self.of(data, part)
+
     def _parsed(self, data: bytes, part: str) -> Any:
         check_decoded(data, part)
         try:
@@ -316,7 +322,7 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
             for name, value in record.headers
         )
     data_of = operator.attrgetter(field.part)
-    document_of = documents.compared if term.sign else documents.of
+    document_of = documents.compared if term.sign else documents.written
 
     def test(record: Record) -> bool:
         data = data_of(record)

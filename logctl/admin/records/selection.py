@@ -84,6 +84,11 @@ class RecordSelection:
     def binary_warning(self) -> str:
         return "; ".join(self.binary_finding or ())
 
+    @property
+    def is_by_key(self) -> bool:
+        """Whether the filters read only keys, and so select either all records of a key or none."""
+        return all(isinstance(term, FieldTerm) and term.field.part == "key" for term in simple_terms(self.tree))
+
     def no_match_advice(self) -> str:
         """Return the probable mistakes in filters that matched no record, or ''."""
         if self.filters.inverted:
@@ -93,7 +98,7 @@ class RecordSelection:
     def result_notes(self, has_matches: bool) -> list[str]:
         """Return the sentences that qualify the result of a finished search."""
         advice = self._sample.negation_advice() if has_matches else self.no_match_advice()
-        return list(filter(None, (self.mask_note, advice)))
+        return list(filter(None, (self.mask_note, advice, *self._sample.partial_field_notes())))
 
     def _keep_sampling(self, keep: Keep, record: Record) -> bool:
         self._sample.offer(record)

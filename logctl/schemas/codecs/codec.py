@@ -31,6 +31,8 @@ class DecodedData(NamedTuple):
 class NamedBranch(dict[str, Any]):
     """The value of an Avro union under the name of its branch."""
 
+    is_named_branch = True
+
 
 class NumberText(str):
     """A number of the schema that JSON has as a string, so that no digit is lost."""

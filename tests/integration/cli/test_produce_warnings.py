@@ -144,7 +144,7 @@ def test_an_export_with_the_ids_of_another_registry(logctl, topic, form):
         )
         assert "--encode" in logctl(*load, stdin=decoded, env=new).err
         done = logctl(*load, stdin=decoded.replace("holder", "plate"), env=new)
-        assert (done.code, done.err.count("no version of subject")) == (0, 1)
+        assert (done.code, done.err.count("no version of subject"), "give --encode" in done.err) == (2, 1, True)
         done = logctl(*load, "--encode", stdin=decoded, env=new)
         assert (done.code, "schema id" in done.err) == (0, False)
         last = logctl("record", "consume", topic, "--decode", "-o", "json", env=new).out.splitlines()[-1]
@@ -186,3 +186,16 @@ def test_zero_bytes_in_a_csv_export(logctl, topic):
         assert logctl("record", "produce", topic, "--csv", stdin=text).code == 0
     loaded = map(json.loads, logctl("record", "consume", topic, "-o", "json").out.splitlines())
     assert [{name: item[name] for name in record} for item in loaded] == [record] * 3
+
+
+@pytest.mark.parametrize("decode", [(), ("--decode",)])
+def test_a_search_says_that_an_earlier_schema_lacks_the_field(logctl, topic, decode):
+    schema = _record_schema("holder")
+    with running_registry("NONE") as registry:
+        env = {"LOGCTL_REGISTRY_URL": registry.url}
+        for added in ([], [{"name": "tier", "type": "string", "default": "basic"}]):
+            registry.register(f"{topic}-value", schema | {"fields": schema["fields"] + added})
+            logctl("record", "produce", topic, "--encode", stdin='{"holder": "Anna"}\n', env=env)
+        for search, is_noted in (("$.tier = basic", True), ("$.holder = Anna", False)):
+            done = logctl("record", "consume", topic, "--search", search, *decode, env=env)
+            assert ("the schema of some records lacks" in done.err) == is_noted

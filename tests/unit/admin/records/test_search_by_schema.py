@@ -141,3 +141,16 @@ def test_avro_numbers_compare_as_they_are_printed(tmp_path, parts):
 def test_a_text_finds_the_omitted_default_of_a_protobuf_enum(tmp_path, parts):
     reading, values = topic(tmp_path / "o.proto", PROTO, ORDERS, parts=parts)
     assert [found(reading, values, text) for text in ("new", "SENT", "EW", "paid")] == [[0], [1], [], [1]]
+
+
+@pytest.mark.parametrize("masks", [(), (MASKED,)])
+@pytest.mark.parametrize("parts", [(), ("value",)])
+def test_a_path_need_not_name_the_branch_of_a_union(tmp_path, parts, masks):
+    last4 = [{"name": "last4", "type": "string"}]
+    branches = [{"type": "record", "name": name, "fields": last4} for name in ("Card", "Account")]
+    schema = json.dumps({"type": "record", "name": "Sale", "fields": [{"name": "by", "type": branches}, FIELDS[1]]})
+    documents = [{"by": {name: {"last4": "42"}}, "card_number": "1"} for name in ("Card", "Account")]
+    reading, values = topic(tmp_path / "s.avsc", schema, documents, *masks, parts=parts)
+    expected = {"$.by.last4 = 42": [0, 1], "$.by.last4": [0, 1], "not $.by.last4 = 42": []}
+    expected["$.by.Account.last4 = 42"] = [1] if parts else []
+    assert {search: found(reading, values, search) for search in expected} == expected
