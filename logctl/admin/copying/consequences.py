@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 from uuid import UUID
@@ -50,7 +50,8 @@ _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60
 class _Sample:
     """The first selected records. By target, `oldest_ms` has the lowest timestamp, and `last` the timestamp and the
     value's hash of each key's last record. `is_whole`: the sample has every record of the copy. `sources`: the source
-    partitions from which a key comes to a target partition."""
+    partitions from which a key comes to a target partition. `is_outdated`: by selected key, whether the filters leave
+    out the key's last record. `splits_keys`: the filters can select some records of a key, and leave out others."""
 
     def __init__(self, source: Session, copy: RecordCopy) -> None:
         self.count, self.is_whole = 0, False
@@ -61,12 +62,16 @@ class _Sample:
         self.unexamined = UnexaminedRecords()
         self.binary_finding: tuple[str, str] | None = None
         selection, budget = selection_of(source, copy), Deadline(_READ_S)
+        self.is_outdated: dict[bytes, bool] = {}
+        self.splits_keys = selection is not None and not selection.is_by_key
         for number, records in batch_records(committed_reader(source, copy["source"], copy["spans"], _SAMPLED_BYTES)):
             if self.count >= _SAMPLED_RECORDS or (budget.expired and (self.count or selection)):
                 return
             matching, doubts = examined(selection, copy["source"], records)
             self.binary_finding = selection.binary_finding if selection else None
             kept = [records[index] for index in matching]
+            if self.splits_keys:
+                self._follow_keys(records, set(matching))
             for offset, reason in doubts:
                 self.unexamined.add(copy["source"], number, offset, reason)
             rewrite = record_rewriter(copy, (copy["source"], number))
@@ -80,6 +85,11 @@ class _Sample:
 
     def source_keys(self) -> set[tuple[bytes, int]]:
         return {(key, number) for (key, _), numbers in self.sources.items() for number in numbers}
+
+    def _follow_keys(self, records: Sequence[Record], matching: set[int]) -> None:
+        for index, record in enumerate(records):
+            if record.key is not None and (index in matching or record.key in self.is_outdated):
+                self.is_outdated[record.key] = index not in matching
 
     def _add(self, target: str, record: Record) -> None:
         self.count += 1
@@ -95,6 +105,7 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             sample = _Sample(source, copy)
             yield from _merged_keys(copy, sample, partition_count(source.cluster, copy["source"]))
             yield from _misplaced_keys(session, source, copy, sample)
+            yield from _outdated_keys(source, copy["source"], sample)
             if copy["source_cluster_id"] != session.cluster.cluster_id:
                 yield from _foreign_schemas(session, source, sample.schemas)
                 session.deadline.renew()
@@ -154,6 +165,23 @@ def _merged_keys(copy: RecordCopy, sample: _Sample, partitions: int) -> Iterator
         )
         advice = "if partitions were added, copy first with --to and then with --from the time of that change"
         yield warning("key-order-lost", message, advice, topic=copy["source"], keys=count or None)
+
+
+def _outdated_keys(source: Session, topic: str, sample: _Sample) -> Iterator[Consequence]:
+    """Warn if the filters select a value of a compacted topic, but not the later record that replaces or deletes it."""
+    count = sum(sample.is_outdated.values())
+    if not sample.splits_keys or (sample.is_whole and not count):
+        return
+    settings = known_settings(source, [topic]).get(topic)
+    if settings is None or not is_compacting(settings.values):
+        return
+    amount = f"{'at least ' * (not sample.is_whole)}{counted(count, 'key')}" if count else "keys"
+    verb = "leave out" if count else "may leave out"
+    message = (
+        f"the filters {verb} the tombstone or the newer value of {amount} in the compacted topic {topic}, so "
+        "deleted or outdated values become the last values of the copy"
+    )
+    yield warning("outdated-values", message, "--key copies all records of a key", topic=topic, keys=count or None)
 
 
 def _misplaced_keys(session: Session, source: Session, copy: RecordCopy, sample: _Sample) -> Iterator[Consequence]:

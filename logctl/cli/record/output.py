@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 import sys
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral_text
@@ -19,11 +19,14 @@ from logctl.client.consuming.abort_watch import AbortWatch
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.consuming.newest import NewestConsumer
 from logctl.client.consuming.span_reader import Notice
-from logctl.common.errors import UsageError
+from logctl.client.deadline import Deadline
+from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.records.masks import Masked
     from logctl.cli.record.decoded import ReportedSelection
+
+_SETTINGS_S: Final = 2.0
 
 
 class Printed(NamedTuple):
@@ -159,7 +162,9 @@ class Search:
         output.flush()
         found = f"{self.matched:,} match{'es' * (self.matched > 1)}" if self.matched else "no match"
         end = ", until the interruption" * is_interrupted or self._limit_text * (self.matched == self._at_most)
-        remarks = *selection.result_notes(self.matched > 0), self._stop_remark
+        remarks = [*selection.result_notes(self.matched > 0), self._stop_remark]
+        if self.matched and not (selection.is_by_key or selection.filters.tombstones or is_interrupted):
+            remarks.append(self._compaction_remark())
         hint = "".join(f"; {sentence}" for sentence in remarks if sentence)
         output.note(
             f"{found} in {counted(self._consumer.scanned, 'record')} of {with_noun('topic', self._consumer.topics)}, "
@@ -167,6 +172,25 @@ class Search:
         )
         if is_interrupted and self._decoding.unexamined.count:
             output.warn(self._decoding.unexamined.sentence())
+
+    def _compaction_remark(self) -> str:
+        """Return the remark that matches may be outdated, if a searched topic is known to be compacted."""
+        from logctl.admin.restoring.interim import is_compacting
+        from logctl.client.admin.configs import TopicSettings, topic_settings
+
+        try:
+            described = topic_settings(self._consumer.cluster, self._consumer.topics, Deadline(_SETTINGS_S))
+        except LogctlError:
+            return ""
+        names = [
+            name for name, one in described.items() if isinstance(one, TopicSettings) and is_compacting(one.values)
+        ]
+        if not names:
+            return ""
+        return (
+            f"a match in the compacted {with_noun('topic', names)} may have been replaced or deleted since: "
+            "--key KEY shows all records of a key"
+        )
 
     def _sentence(self) -> str:
         scanned = self._consumer.scanned

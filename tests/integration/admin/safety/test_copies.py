@@ -226,3 +226,15 @@ def test_an_empty_search_names_the_shape_of_keys_and_lists(logctl, fill):
     fill([Stored(0, b'{"id":"c"}', b'{"items":["a"]}')])
     assert "such as key:$.id" in logctl("record consume @ --key c").err
     assert "$.items[*]" in logctl("record consume @ --search $.items=a").err
+
+
+@pytest.mark.parametrize("policy", ["compact", "delete"])
+def test_a_filter_by_value_warns_of_the_later_records_of_a_compacted_topic(logctl, fill, policy):
+    logctl(f"config set --topic @ cleanup.policy={policy} -y")
+    history = [(b"a", b"gold"), (b"a", None), (b"b", b"gold"), (b"b", b"tin"), (b"c", b"tin"), (b"c", b"gold")]
+    fill([Stored(0, key, value) for key, value in history])
+    found = logctl.consequences(f"{COPY} --search gold").get("outdated-values", {})
+    assert found.get("fields", {}).get("keys") == (2 if policy == "compact" else None)
+    assert "outdated-values" not in logctl.consequences(f"{COPY} --key a")
+    assert ("replaced or deleted since" in logctl("record consume @ --search gold").err) == (policy == "compact")
+    assert "replaced or deleted since" not in logctl("record consume @ --key a").err
