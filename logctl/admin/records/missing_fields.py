@@ -104,8 +104,8 @@ class FieldSample:
             has_field = [bool(path.found(document)) for document in documents if type(document) is dict]
             if any(has_field) and not all(has_field):
                 notes[term.name] = (
-                    f"the schema of some records lacks {term.name}, so no comparison holds for those records, "
-                    f"whatever default a later schema has: 'not {term.name}' finds them"
+                    f"some records lack {term.name}, and no comparison holds for them, even if a later schema has a "
+                    f"default: 'not {term.name}' finds them"
                 )
         return list(map(neutral, notes.values()))
 

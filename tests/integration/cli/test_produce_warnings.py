@@ -198,4 +198,4 @@ def test_a_search_says_that_an_earlier_schema_lacks_the_field(logctl, topic, dec
             logctl("record", "produce", topic, "--encode", stdin='{"holder": "Anna"}\n', env=env)
         for search, is_noted in (("$.tier = basic", True), ("$.holder = Anna", False)):
             done = logctl("record", "consume", topic, "--search", search, *decode, env=env)
-            assert ("the schema of some records lacks" in done.err) == is_noted
+            assert ("some records lack $." in done.err) == is_noted
