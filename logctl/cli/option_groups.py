@@ -64,7 +64,9 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
     "record copy": (
         OptionGroup("Range", "partition from to max-messages group"),
         OptionGroup(
-            "Filters", "offsets key search grep key-regex header tombstones invert skip-unreadable skip-copied", True
+            "Filters",
+            "offsets key search grep key-regex header tombstones invert skip-unreadable skip-copied skip-superseded",
+            True,
         ),
         OptionGroup("Formats", "decode decode-key key-format value-format schema-file key-schema-file", True),
         OptionGroup("Headers", "origin-headers keep-bookkeeping drop-header set-header", True),

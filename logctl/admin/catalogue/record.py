@@ -214,6 +214,9 @@ def copy(
     skip_copied: Annotated[
         bool, Argument("Leave out the records that earlier copies on this machine have brought to the same topic.")
     ] = False,
+    skip_superseded: Annotated[
+        bool, Argument("With --to-origin, send only the newest of several dead letters of one original record.")
+    ] = False,
     rate: Annotated[float | None, Argument("Records to copy per second. Default: unlimited.")] = None,
     timestamps: Annotated[
         Literal["keep", "now"] | None,
@@ -302,5 +305,5 @@ def copy(
     keeps_timestamps = timestamps == "keep" if timestamps else not origin_headers
     selection = partitions, start, stop, offsets, max_messages, filters, group
     writing = origin_headers, partitioner, keeps_timestamps, create, rate, allow_repeats
-    rewriting = keep_bookkeeping, tuple(drop_header), tuple(set_header), skip_copied
+    rewriting = keep_bookkeeping, tuple(drop_header), tuple(set_header), skip_copied, skip_superseded
     return CopyRecords(source, target, cluster, *selection, *writing, skip_record, given, skip_unreadable, *rewriting)

@@ -70,6 +70,7 @@ class _OptionalParts(TypedDict, total=False):
     restores: bool  # dead letters lose their bookkeeping headers, and get the original's timestamp
     header_changes: CopyHeaders
     leaves_out: list[EarlierCopy]  # the records that these copies have brought are not copied again
+    superseded: list[list[int]]  # the partition and the offset of each dead letter that is left out for a newer one
 
 
 class RecordCopy(_OptionalParts):

@@ -108,6 +108,7 @@ class ChunkMaker:
         copied: CopiedRecords | None = None,
     ) -> None:
         self._copied = copied
+        self._superseded = {(number, offset) for number, offset in copy.get("superseded", ())}
         self._copy, self._selection, self._limits, self._pace = copy, selection, limits, pace
         self._needs_records = bool(selection or copied or copy["to_origin"] or changes_records(copy))
         is_altered = self._needs_records or copy["rate"]
@@ -161,6 +162,8 @@ class ChunkMaker:
             if self._copied:
                 repeats = self._copied.plans_by_offset(number, [records[index] for index in matching])
                 matching = [index for index in matching if records[index].offset not in repeats]
+            if self._superseded:
+                matching = [index for index in matching if (number, records[index].offset) not in self._superseded]
             kept, records = kept[matching], [records[index] for index in matching]
         rows = rows.chosen(kept)
         routes = self._routes(number, rows, records)

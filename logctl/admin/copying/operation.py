@@ -44,7 +44,7 @@ from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
-from logctl.admin.listings.wording import counted, with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.records.key_placement import copy_placement
 from logctl.admin.records.selection import RecordSelection
 from logctl.admin.restoring.interim import limit_of
@@ -95,6 +95,7 @@ class CopyRecords(NamedTuple):
     dropped_headers: tuple[str, ...] = ()
     set_headers: tuple[str, ...] = ()
     skips_copied: bool = False
+    skips_superseded: bool = False
 
     def check(self) -> None:
         for name in filter(None, (self.source, self.target)):
@@ -103,6 +104,8 @@ class CopyRecords(NamedTuple):
             raise UsageError("--to-origin cannot be combined with --create or --origin-headers")
         if self.target and self.keeps_bookkeeping:
             raise UsageError("--keep-bookkeeping needs --to-origin", "a copy to a named target keeps all headers")
+        if self.skips_superseded and (self.target or self.at_most):
+            raise UsageError("--skip-superseded needs --to-origin, and cannot be combined with -n")
         if "" in self.dropped_headers:
             raise UsageError("--drop-header needs a name or a shell pattern")
         parse_assignments(self.set_headers)
@@ -141,7 +144,7 @@ class CopyRecords(NamedTuple):
         )
         values = decisive[: self._fields.index("skips_unreadable")]
         headers = self.keeps_bookkeeping, self.dropped_headers, self.set_headers
-        values += (True,) * self.skips_copied
+        values += (True,) * self.skips_copied + ("superseded",) * self.skips_superseded
         return sha256(json.dumps((*values, *headers) if any(headers) else values).encode()).hexdigest()[:16]
 
     def _last_copy(self, session: Session) -> tuple[JournalledPlan, RecordCopy, bool] | None:
@@ -262,7 +265,7 @@ class CopyRecords(NamedTuple):
         if selection.unrouted and not (selection.origins or self.group):
             raise OperationFailed("; ".join(selection.unrouted_sentences()), selection.unrouted_hint(session))
         warnings += [*selection.warnings, *selection.unrouted_sentences()]
-        warnings += self._redrive_warnings(session, selection)
+        warnings += [*self._superseded_warnings(session, selection), *self._redrive_warnings(session, selection)]
         names = [self.target] if self.target else sorted(selection.origins)
         if not selection.spans or (selection.count == 0 and not (self.group or selection.unexamined)):
             which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
@@ -281,11 +284,33 @@ class CopyRecords(NamedTuple):
             warnings += colleagues_warnings(session, copy_resource(copy))
         else:
             self._refuse_repeat_after_skip(session, copy)
+        if self.skips_superseded:
+            copy["superseded"] = selection.leave_out_superseded()
+        return self._whole_plan(copy, selection, creation, warnings)
+
+    def _whole_plan(self, copy: RecordCopy, selection: CopySelection, creation: Plan, warnings: list[str]) -> Plan:
+        """Return the plan of the copy, after the creation of its target if there is one."""
         lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]
+        if self.group and not selection.has_group_offsets:
+            lines.append(f"group {self.group} has no offsets in topic {self.source}, so this is the group's first run")
         plan = _copy_plan(copy, selection.count if self.target else selection.origins.total(), lines)
         about = tuple(change.resource for change in (*plan.changes, *creation.changes))
         plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), warnings=(*warnings, *plan.warnings))
         return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
+
+    def _superseded_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
+        if not (letters := selection.superseded_letters()):
+            return
+        places = join_names([f"{letter.partition}:{letter.offset}" for letter in letters], 5)
+        finding = (
+            f"a newer dead letter of the same original, such as a correction, supersedes "
+            f"{counted(len(letters), 'record')} (at {places})"
+        )
+        if self.skips_superseded:
+            yield f"{finding}, which this copy leaves out"
+        else:
+            command = copy_command(session, self.given, skip_superseded=True, max_messages=None)
+            yield f"{finding}, which the origin would get too; to send only the newest of each, run `{command}`"
 
     def _repeat_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
         if not (count := selection.repeats.total()):

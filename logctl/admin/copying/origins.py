@@ -108,6 +108,15 @@ def origin_of(record: Record, *, is_early_plan: bool = False) -> RecordOrigin | 
     return RecordOrigin(topic, _number(writer, fields.get(f"{writer.prefix}partition"), 4))
 
 
+def original_of(record: Record) -> tuple[RecordOrigin, int] | None:
+    """Return the origin and the offset of the record that has failed; None if the headers lack either."""
+    origin, writer = origin_of(record), _last_writer(record.headers)
+    if writer is None or isinstance(origin, str):
+        return None
+    offset = _number(writer, _fields(writer, record.headers).get(f"{writer.prefix}offset"), 8)
+    return (origin, offset) if min(origin.partition, offset) >= 0 else None
+
+
 def restored(record: Record) -> Record:
     """Return a dead letter without the headers of its last writer, and with the original's timestamp if a header has
     it. An earlier writer's headers go too if they name the same topic. Otherwise they stay, because the original was
@@ -160,9 +169,8 @@ class MissingParts:
             self._undated[origin.topic] += 1
         elif writer is _SHARE_GROUPS:
             self._shared[origin.topic] += 1
-            offset = _number(writer, dict(record.headers).get(f"{writer.prefix}offset"), 8)
-            if min(origin.partition, offset) >= 0:
-                self._originals.setdefault(origin.topic, (origin, offset))
+            if original := original_of(record):
+                self._originals.setdefault(origin.topic, original)
 
     def warnings(self, targets: Collection[str], command: Callable[[RecordOrigin, int], str]) -> Iterator[str]:
         """Yield what the copies in these targets will lack. `command` returns the command that copies an original."""

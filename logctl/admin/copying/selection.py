@@ -11,6 +11,7 @@ from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.checks import ABSENT_ORIGIN
 from logctl.admin.copying.origins import NO_HEADER, MissingParts, origin_of
 from logctl.admin.copying.source import batch_records, committed_reader, examined
+from logctl.admin.copying.superseded import DeadLetter, SupersededLetters
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.consuming.batch_reader import BatchReader
@@ -41,7 +42,7 @@ class CopySelection:
         self.misses = Counter[int]()
         self.repeats = Counter[str]()
         """The selected records that earlier copies have brought, by the id of the plan."""
-        self.missing = MissingParts()
+        self.missing, self.superseded = MissingParts(), SupersededLetters()
         self.missing_origins: list[str] = []
         """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
         self._absent: list[str] = []
@@ -115,6 +116,9 @@ class CopySelection:
                     self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
                 if finds_origins:
                     self._count_origins(number, kept)
+                    for record in records if left_out else ():
+                        if record.offset in left_out:
+                            self.superseded.add(number, record, is_selected=False)
                 # The spans include the unexamined records, so that the copy counts them.
                 taken = {record.offset for record in kept} | {offset for offset, _ in passed_doubts} | {*passed_repeats}
                 if taken:
@@ -132,6 +136,7 @@ class CopySelection:
         """Count the dead letters by their origins. Raises Declined for very many origins."""
         for record in records:
             self.missing.add(record)
+            self.superseded.add(partition, record, is_selected=True)
             origin = origin_of(record)
             counts, name = (self.unrouted, origin) if isinstance(origin, str) else (self.origins, origin.topic)
             counts[name] += 1
@@ -152,6 +157,15 @@ class CopySelection:
             names = sorted(name for name in obstacles if obstacles[name] == reason)
             text = f"{reason} ({join_names(names)})"
             self.unrouted[text], self._examples[text] = sum(map(self.origins.pop, names)), self._examples[names[0]]
+
+    def leave_out_superseded(self) -> list[list[int]]:
+        """Stop counting the superseded dead letters, and return the partition and the offset of each."""
+        letters = self.superseded_letters()
+        self.origins.subtract(letter.origin for letter in letters)
+        return [[letter.partition, letter.offset] for letter in letters]
+
+    def superseded_letters(self) -> list[DeadLetter]:
+        return [letter for letter in self.superseded.selected if letter.origin in self.origins]
 
     def unrouted_hint(self, session: Session) -> str:
         """Return what to do if no dead letter can go back. `session` is that of the origins' cluster."""

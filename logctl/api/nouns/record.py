@@ -68,6 +68,7 @@ class RecordCommands(Commands):
         value_format: Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"] | None = None,
         skip_unreadable: bool = False,
         skip_copied: bool = False,
+        skip_superseded: bool = False,
         rate: float | None = None,
         timestamps: Literal["keep", "now"] | None = None,
         partitioner: str | None = None,
@@ -110,6 +111,7 @@ class RecordCommands(Commands):
             value_format: The format in which the filters read values.
             skip_unreadable: Leave out and count the records that the filters cannot examine, instead of stopping.
             skip_copied: Leave out the records that earlier copies on this machine have brought to the same topic.
+            skip_superseded: With --to-origin, send only the newest of several dead letters of one original record.
             rate: Records to copy per second. Default: unlimited.
             timestamps: Timestamps of the copies. Default: keep, but now with --origin-headers.
             partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: the hash that

@@ -56,8 +56,7 @@ class LoadChecks:
             self._warn_once(
                 "dead-letter",
                 f"line {line} is a dead letter of topic {source}, where the uncorrected record stays; a redrive that "
-                "has not passed that record sends both, unless a filter such as --search 'not $.FIELD = OLD' leaves "
-                "it out",
+                "has not passed that record sends both, unless it has --skip-superseded",
             )
         elif source != self._topic == origin.topic:
             self._warn_once(
