@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.records.decoding import PayloadDecoder, UndecodedText, is_text
 from logctl.admin.records.literal_text import stored_texts
+from logctl.admin.records.masked_record import HiddenWhole
 from logctl.admin.records.number_headers import readable_header
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField
 from logctl.admin.records.schemas import SchemaUnavailable
@@ -190,7 +191,10 @@ def matched_text(data: bytes) -> str:
 
 
 def check_decoded(data: bytes | None, part: str) -> None:
-    """Raise Unexamined for a key or value that should have been decoded, unless it is plain text."""
+    """Raise Unexamined for a key or value that should have been decoded, unless it is plain text, and for one that
+    masks for single fields have hidden whole."""
+    if isinstance(data, HiddenWhole):
+        raise Unexamined(f"the {part} is masked whole, because the masks cannot look for their fields in it")
     if isinstance(data, Undecodable) and not isinstance(data, UndecodedText):
         raise Unexamined(f"the {part} was not decoded: {data.reason}")
 

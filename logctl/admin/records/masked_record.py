@@ -19,6 +19,13 @@ class MaskedRecord(Record):
     is_masked = True
 
 
+class HiddenWhole(MaskedPayload):
+    """The mask of a key or value in which the rules for single fields could not look for their fields.
+    `is_plain_text`: the stored data is known to have no fields."""
+
+    is_plain_text = False
+
+
 def reversibly(write: BatchWriter) -> BatchWriter:
     """Return the writer that prints masked data with a schema as --decode does. The text that filters and the dashboard
     see has Avro's bytes as text or hexadecimal, from which --encode would make other bytes."""

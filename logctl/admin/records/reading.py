@@ -17,7 +17,7 @@ from logctl.admin.records.compared_documents import under_masks
 from logctl.admin.records.decoding import UndecodedText, is_text
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
-from logctl.admin.records.masked_record import MaskedRecord
+from logctl.admin.records.masked_record import HiddenWhole, MaskedRecord
 from logctl.admin.records.masks import MASK, has_field_rules, masked_fields, masked_paths
 from logctl.admin.records.record_view import REGISTRY_KIND, find_registry, record_view
 from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUnavailable, identified
@@ -157,6 +157,9 @@ class RecordReading:
         for part, is_set_with_masks in guarded.items():
             if _may_hold_masked_data(getattr(stored, part), getattr(record, part), is_set_with_masks):
                 shown[part] = _MASK
+        for part in self._masked_rules:
+            if shown[part] == _MASK and not isinstance(shown[part], Undecodable):
+                shown[part] = _hidden_whole(shown[part], getattr(stored, part))
         return (MaskedRecord(*masked) if _MASK in shown.values() else masked)._replace(**shown)
 
     def _reversible(self, unmasked: bytes, part: str) -> bytes | None:
@@ -286,6 +289,15 @@ def _may_hold_masked_data(stored: bytes | None, decoded: bytes | None, is_set_wi
     if not isinstance(decoded, DecodedJson) or isinstance(decoded.document, dict):
         return False
     return isinstance(decoded.document, str) or not is_set_with_masks
+
+
+def _hidden_whole(mask: bytes, stored: bytes) -> HiddenWhole:
+    """Return the mask as filters must see it, which cannot rule its record out."""
+    hidden = HiddenWhole(mask)
+    hidden.needs_schema = isinstance(mask, MaskedPayload)
+    may_be_json = stored.removeprefix(b"\xef\xbb\xbf").lstrip()[:1] in (b"{", b"[")
+    hidden.is_plain_text = is_text(stored, len(stored)) and not may_be_json
+    return hidden
 
 
 def _searchable(stored: Record, shown: bytes | None, part: str) -> bytes | None:

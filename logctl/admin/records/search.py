@@ -55,6 +55,7 @@ from logctl.admin.records.literal_text import (
     spellings_of,
     stored_texts,
 )
+from logctl.admin.records.masked_record import HiddenWhole
 from logctl.admin.records.number_headers import readable_header, readable_headers
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE
 from logctl.admin.records.schemas import SchemaUnavailable
@@ -205,6 +206,8 @@ class _Documents:
         return self.compared(data, part) if may_name_branches else self.of(data, part)
 
     def _parsed(self, data: bytes, part: str) -> Any:
+        if isinstance(data, HiddenWhole) and data.is_plain_text:
+            return _NO_DOCUMENT
         check_decoded(data, part)
         try:
             return self.decoder.structure(data)

@@ -1,6 +1,7 @@
 """Searches compare fields as their schema declares them, and warn of binary values without a schema."""
 
 import json
+from contextlib import nullcontext
 
 import pytest
 
@@ -154,3 +155,12 @@ def test_a_path_need_not_name_the_branch_of_a_union(tmp_path, parts, masks):
     expected = {"$.by.last4 = 42": [0, 1], "$.by.last4": [0, 1], "not $.by.last4 = 42": []}
     expected["$.by.Account.last4 = 42"] = [1] if parts else []
     assert {search: found(reading, values, search) for search in expected} == expected
+
+
+@pytest.mark.parametrize(
+    ("value", "search", "is_examined"),
+    [(b"Ann rang", "Ann", False), (b"Ann rang", "$.name = Ann", True), (b'{"name": "Ann"', "$.name = Ann", False)],
+)
+def test_a_value_that_a_mask_for_a_field_hides_whole_is_no_miss(value, search, is_examined):
+    with nullcontext() if is_examined else pytest.raises(Unexamined, match="masked whole"):
+        assert found(reading_of(MASKED), [value], search) == []
