@@ -9,9 +9,11 @@ from logctl.admin.changes.events import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
+from logctl.admin.copying.origins import original_of
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import PayloadDecoder
+from logctl.admin.records.filters import NO_SCHEMAS
 from logctl.admin.records.key_placement import partitioner_choice
 from logctl.admin.records.single_write import check_target, place_record, write_record
 from logctl.admin.runner import ChangeRun, Confirmation, refuse
@@ -25,7 +27,7 @@ _TOMBSTONE: Final = "the value is null: in a compacted topic this tombstone dele
 class WriteRun(ChangeRun):
     """`subject` names the record in the preview. `written` is called in the job's thread after the acknowledgement.
     `notes`: further lines of the preview. `shown_as`: decodes the record for the preview. `source_topic`: where a
-    copied record comes from."""
+    copied record comes from. `decoder` shows the data that has a schema."""
 
     def __init__(
         self,
@@ -37,6 +39,8 @@ class WriteRun(ChangeRun):
         notes: Sequence[str] = (),
         shown_as: Callable[[Record], Record] = lambda record: record,
         source_topic: str | None = None,
+        *,
+        decoder: PayloadDecoder = NO_SCHEMAS,
     ) -> None:
         session.cluster.refresh(session.deadline)
         sentence = f"write {subject} to topic {target.topic}"
@@ -46,12 +50,13 @@ class WriteRun(ChangeRun):
         )
         numbers = [str(number) for number in self._partitions if number is not None]
         sentence += f", partition{'s' * (len(numbers) > 1)} {', '.join(numbers)}" if numbers else ""
+        tombstone = _TOMBSTONE if record.value is None else ""
         plan = Plan(
             f"write {subject}",
             steps=(Step("record.produce", sentence, {}),),
-            warnings=tuple(filter(None, (_TOMBSTONE if record.value is None else "", warning))),
+            warnings=tuple(filter(None, (tombstone, warning, _dead_letter_warning(record, target.topic)))),
             cluster_id=session.cluster.cluster_id,
-            summary=(*_described(shown_as(record)), *(f"  {note}" for note in notes)),
+            summary=(*_described(decoder.described(shown_as(record)), decoder), *(f"  {note}" for note in notes)),
         )
         super().__init__(session, plan)
         self._record = record
@@ -72,8 +77,15 @@ class WriteRun(ChangeRun):
             yield Verified(Change(Resource("record", address), None, {}), {}, f"wrote record {address}")
 
 
-def _described(record: Record) -> tuple[str, ...]:
-    decoder = PayloadDecoder()
+def _dead_letter_warning(record: Record, topic: str) -> str:
+    """Return the warning for a dead letter that is written to another topic than its origin; else ''."""
+    original = original_of(record)
+    if original is None or original[0].topic == topic:
+        return ""
+    return "the earlier dead letter stays; `logctl record copy --to-origin` sends both, unless it has --skip-superseded"
+
+
+def _described(record: Record, decoder: PayloadDecoder) -> tuple[str, ...]:
     size = "" if record.value is None else f" ({size_text(len(record.value))})"
     return (
         f"  key      {cell_text(record.key, _PREVIEW_LENGTH, decoder)}",

@@ -62,9 +62,8 @@ def _edit(app: DashboardApp, browsing: TopicBrowsing, subject: str, source: Draf
             if notes:
                 app.call_from_thread(show_command, command_of(record))
             notes += [f"the record value is {COMPACTED}"] if source.is_compacted(edited) else []
-            return WriteRun(
-                session, record, target, subject, _when_written(app, browsing, target), notes, browsing.format.decoded
-            )
+            written, shown_as = _when_written(app, browsing, target), browsing.format.decoded
+            return WriteRun(session, record, target, subject, written, notes, shown_as, decoder=browsing.decoder)
 
         def show_command(command: str) -> None:
             job.command = command
@@ -100,7 +99,8 @@ def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord
         def make(session: Session) -> WriteRun:
             record = browsing.read_again(session, source).record
             written = _when_written(app, browsing, target)
-            run = WriteRun(session, record, target, subject, written, (), browsing.format.decoded, browsing.topic)
+            shown_as, decoder = browsing.format.decoded, browsing.decoder
+            run = WriteRun(session, record, target, subject, written, (), shown_as, browsing.topic, decoder=decoder)
             if not browsing.masks:  # with masks, a pipeline could write *** as data
                 app.call_from_thread(show_command, run.partitioner)
             return run
