@@ -7,6 +7,7 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Any, Final, NamedTuple, TypeVar
 
+from logctl.admin.listings.wording import join_names
 from logctl.admin.records.schemas import RecordSchemas, UnusableSchema, in_avro_json
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import exact_json
@@ -95,6 +96,15 @@ class PayloadEncoder:
             header = HeaderId(guid or self.schema.id, indexes).to_bytes()
         fields: dict[str, Any] = {part: data, "headers": with_id_header(record.headers, part, header)}
         return record._replace(**fields)
+
+    def message_hint(self, part: str, data: bytes) -> str:
+        """Return the advice to name a Protobuf message, if the first of several was taken for the data; else ''."""
+        message_types: list[Any] = getattr(self.schema.codec, "message_types", list)()
+        if self.message or self._choice.file or getattr(data, "message", "") or len(message_types) < 2:
+            return ""
+        first, *others = (message.full_name for message in message_types)
+        option = "--key-message" if part == "key" else "--message"
+        return f"the schema's first message, {first}, was tried; {option} chooses another: {join_names(others, 5)}"
 
     def misfit(self, part: str, error: ValueError) -> str:
         """The message for an error of `encode`. `part`: 'key' or 'value'."""
@@ -185,7 +195,7 @@ class PartEncoder:
             flag = "--encode" if self._part == "value" else "--encode-key"
             hint = f"if the line's schema id comes from another registry, give {flag} to use the topic's schema"
             if self.chosen:
-                hint = _MASKED_HINT if b'"***"' in data else ""
+                hint = _MASKED_HINT if b'"***"' in data else encoder.message_hint(self._part, data)
             raise UsageError(encoder.misfit(self._part, error), hint, where=f"line {number}") from None
 
     def _in_earlier_version(self, record: NewRecord, number: int) -> NewRecord | None:

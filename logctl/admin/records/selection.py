@@ -78,7 +78,7 @@ class RecordSelection:
         self.mask_note = _mask_note(self.tree, reading.settings.masks)
         self.description = self.filters.description()
         is_masked = reading.masked is not None
-        self._searched_parts = frozenset(_decoded_parts(self.tree, is_masked))
+        self.searched_parts = frozenset(_decoded_parts(self.tree, is_masked))
 
     @property
     def binary_warning(self) -> str:
@@ -125,13 +125,13 @@ class RecordSelection:
     def prepared(self, topic: str, stored: Record) -> Record:
         """Return the record as `keep` needs it. Raises the registry's error if the filters need the registry."""
         record = self.reading.prepared(topic, stored)
-        if self._searched_parts and self.reading.may_hide_registry_fault:
-            self.reading.require_registry(stored, record, self._searched_parts)
+        if self.searched_parts and self.reading.may_hide_registry_fault:
+            self.reading.require_registry(stored, record, self.searched_parts)
         return record
 
     def is_plain(self, topic: str) -> bool:
         """Whether `prepared` has nothing to do for the topic."""
-        return self.reading.is_plain(topic) and not (self._searched_parts and self.reading.may_hide_registry_fault)
+        return self.reading.is_plain(topic) and not (self.searched_parts and self.reading.may_hide_registry_fault)
 
     def prefilter_in(self, topic: str) -> Prefilter | None:
         """Return the quick test that drops certain misses before `keep`; None if the topic's records are changed."""

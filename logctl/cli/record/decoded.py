@@ -1,7 +1,7 @@
 """Reports the records of `record consume` that could not be decoded, or that the filters could not examine.
 
-A key or value that cannot be decoded is reported with its partition and offset, also when a filter leaves its record
-out. With filters or several topics, plain text that --decode meets is reported once per topic.
+A key or value that cannot be decoded is reported with its partition and offset, unless the filters rule its record
+out without that part. With filters or several topics, plain text that --decode meets is reported once per topic.
 Beyond a topic's first warnings, such records are only counted.
 A record that cannot be examined is not printed, so a group stops before that record unless it may be skipped.
 """
@@ -75,7 +75,7 @@ class ReportedSelection:
             except Unexamined as error:
                 self._doubts.append((record.offset, str(error)))
                 return False
-            if isinstance(record.value, Undecodable) or isinstance(record.key, Undecodable):
+            if any(isinstance(getattr(record, part), UndecodedText) for part in selection.searched_parts):
                 self._left_out.append(record)
             if self._group:
                 self._misses.append(record.offset)

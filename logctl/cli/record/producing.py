@@ -44,6 +44,11 @@ _EXPORTS: Final = {
 }
 """How the first line of an export begins, by the export's format."""
 _EXPORT_START_BYTES: Final = 4096
+_CONTINUING_HINT: Final = (
+    "loading the whole input again would write those records twice: remove the lines before the invalid line, apart "
+    "from a header row, and load the rest"
+)
+_CELLS_HINT: Final = "the cells of a table are strings: give --json-column NAME for each column of numbers or booleans"
 
 
 class InputStopped(Exception):
@@ -151,6 +156,8 @@ class Source(NamedTuple):
             for record, number in records:
                 parsed.append((record if encode is None else encode(record, number), first + number))
         except UsageError as error:
+            if self.csv and not error.hint and "does not fit the schema" in error.message:
+                error.hint = _CELLS_HINT
             raise UsageError(f"{source_name(name)}, {error.message}", error.hint) if first else error from None
         except LogctlError as error:
             line_name = f"line {number} of {source_name(name)}"
@@ -227,7 +234,7 @@ def produce(session: Session, topic: str, options: ProduceOptions, source: Sourc
     if isinstance(error, UsageError) and producer.tally.acknowledged:
         written = f"{counted(producer.tally.acknowledged, 'record')} before it, and none after it"
         message = f"producing stopped at an invalid input line: {'sent' if options.acks == 0 else 'wrote'} {written}"
-        raise PartialFailure(message, [error.message], error.hint)
+        raise PartialFailure(message, [error.message], "; ".join(filter(None, (error.hint, _CONTINUING_HINT))))
     if error is not None:
         raise error
     _raise_failures(producer.tally)

@@ -199,3 +199,15 @@ def test_a_search_says_that_an_earlier_schema_lacks_the_field(logctl, topic, dec
         for search, is_noted in (("$.tier = basic", True), ("$.holder = Anna", False)):
             done = logctl("record", "consume", topic, "--search", search, *decode, env=env)
             assert ("some records lack $." in done.err) == is_noted
+
+
+def test_a_misfit_names_the_option_that_chooses_the_message_or_the_types_of_cells(logctl, topic, tmp_path):
+    path = tmp_path / "parcel.proto"
+    path.write_text('syntax = "proto3"; message Address { string zip = 1; } message Parcel { bool paid = 1; }')
+    with running_registry("NONE") as registry:
+        env = {"LOGCTL_REGISTRY_URL": registry.url}
+        assert logctl("schema", "register", f"{topic}-value", str(path), "-y", env=env).code == 0
+        load = "record", "produce", topic, "--encode"
+        assert "--message chooses another: Parcel" in logctl(*load, stdin='{"paid": true}', env=env).err
+        done = logctl(*load, "--message", "Parcel", "--csv", stdin="paid\ntrue\n", env=env)
+        assert "give --json-column NAME" in done.err

@@ -111,6 +111,8 @@ def test_a_line_that_is_wrong_stops_the_input_and_what_came_before_is_sent(logct
         f"1 record acknowledged in topic {topic} (partition 0: offsets 0 to 0)\n"
         "error: producing stopped at an invalid input line: wrote 1 record before it, and none after it\n"
         "  line 2 has no key: the separator ':' is missing\n"
+        "hint: loading the whole input again would write those records twice: remove the lines before the invalid "
+        "line, apart from a header row, and load the rest\n"
     )
     assert logctl("record", "consume", topic).out == "1\n"
     nowhere = logctl("record", "produce", topic, "--json", stdin='{"value": "a", "partition": 9}')

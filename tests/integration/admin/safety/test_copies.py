@@ -8,6 +8,7 @@ import pytest
 from support.shared.record_copies import Stored, numbered, read, write
 
 from logctl.admin.copying import run
+from logctl.client.deadline import now_ms
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 
@@ -238,3 +239,33 @@ def test_a_filter_by_value_warns_of_the_later_records_of_a_compacted_topic(logct
     assert "outdated-values" not in logctl.consequences(f"{COPY} --key a")
     assert ("replaced or deleted since" in logctl("record consume @ --search gold").err) == (policy == "compact")
     assert "replaced or deleted since" not in logctl("record consume @ --key a").err
+
+
+@pytest.mark.parametrize("earlier", ["", "--offsets 0:2-3"])
+def test_a_redrive_can_leave_out_the_dead_letters_that_a_correction_supersedes(logctl, fill, copied, earlier):
+    def letter(value, offset):
+        fields = {"topic": f"{logctl.topic}-out", "partition": 0, "offset": offset}
+        headers = [(f"__connect.errors.{name}", str(text).encode()) for name, text in fields.items()]
+        return Stored(0, b"key", value, headers, timestamp)
+
+    timestamp = now_ms()
+    fill([letter(b"100", 7), letter(b"5", 8), letter(b"10", 7)])
+    if earlier:
+        logctl(f"record copy @ --to-origin {earlier} -y")
+    preview = logctl("record copy @ --to-origin --group @ --skip-copied --dry-run")
+    assert "supersedes 1 record (at 0:0)" in preview.err
+    assert "has no offsets in topic" in preview.out
+    logctl(re.search(r"newest of each, run `logctl (.*?)`", preview.err)[1] + " -y")
+    assert (copied(), logctl.offsets()) == ([5, 10], {0: 3, 1: 0})
+    logctl(f"{COPY} --skip-superseded -y", 2)
+
+
+def test_a_key_rules_out_the_undecodable_records_of_other_keys(logctl, fill):
+    fill([Stored(0, b"a", b"\x01"), Stored(0, b"b", b"\xc1")])
+    assert logctl("record consume @ --key a --value-format msgpack").out == "1\n"
+    logctl("record consume @ --key b --value-format msgpack", 4)
+
+
+def test_a_load_that_stops_says_how_to_continue(logctl, tmp_path):
+    (path := tmp_path / "lines.json").write_text('{"value": "a"}\n{broken\n')
+    assert "would write those records twice" in logctl(f"record produce @ {path} --json", 4).err
