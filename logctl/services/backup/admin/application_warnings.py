@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from logctl.admin.changes.operation import Step
+from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
@@ -16,12 +17,13 @@ from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.selection import select_topic
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.mirror.admin.connector_effects import registry_changes, registry_urls, stored_connectors
+from logctl.services.sql.admin.definitions.new_queries import record_ranges
 from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.positions import committed_offsets
 from logctl.services.sql.admin.queries.recomputing import input_histories, recovery_advice
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.input_history import InputHistory
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
-from logctl.wire.primitives import uuid_text
 
 
 def application_warnings(session: Session, store: BackupStore, steps: Sequence[Step]) -> Iterator[str]:
@@ -90,19 +92,33 @@ def _query_warnings(
     except AccessDenied:  # also the answer of a cluster without SQL
         return
     queries = list(definitions.queries.values())
-    changed = set(topics)
-    if DEFINITIONS_TOPIC in topics:
-        ids = {
-            topic.name: uuid_text(topic.topic_id) for topic in session.cluster.refresh(session.deadline, None).topics
-        }
-        changed |= {name for query in queries for name, known in query.topic_ids.items() if ids.get(name) != known}
+    if not queries:
+        return
+    existing, _ = topics_of(session.cluster, session.cluster.refresh(session.deadline, None))
+    ids = {name: topic.id_text for name, topic in existing.items()}
+
+    def other_topics(query: QueryDefinition) -> set[str]:
+        return {name for name, known in query.topic_ids.items() if ids.get(name) != known}
+
+    def has_records(name: str) -> bool:
+        if name in topics:
+            return any(extents_of([topics[name]]))
+        return name in existing and any(end > first for first, end in record_ranges(session, existing[name]))
+
+    def has_group(query: QueryDefinition, name: str) -> bool:
+        if name in topics:
+            return query.group_id in groups[name] and query.group_id in topics[name]["groups"]
+        committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
+        return any(topic == name for topic, _ in committed)
 
     def has_offsets(query: QueryDefinition) -> bool:
-        streams = changed.intersection(relation.topic for relation in query.inputs if relation.kind == "STREAM")
-        return all(
-            query.group_id in groups.get(name, ()) and query.group_id in topics[name]["groups"] for name in streams
-        )
+        """Return whether --from committed doubles no results. It reads an input without offsets from the beginning,
+        which is right if that input or the result topic is empty."""
+        streams = {relation.topic for relation in query.inputs if relation.kind == "STREAM"}
+        reread = (name for name in streams & (other_topics(query) | topics.keys()) if not has_group(query, name))
+        return not (any(map(has_records, reread)) and has_records(query.sink.topic))
 
+    changed = set(topics).union(*map(other_topics, queries if DEFINITIONS_TOPIC in topics else ()))
     if failing := [query for query in queries if any(topic in changed for _, topic in query.topic_rights)]:
         histories = input_histories(session, queries) | {name: _history(topic) for name, topic in topics.items()}
         advice = recovery_advice(failing, queries, histories, has_offsets, "after the restore")

@@ -83,15 +83,16 @@ def doubling_problem(query: QueryDefinition, mirror: LocalCopies) -> str:
     )
 
 
-def restart_command(query: QueryDefinition, *, has_moved_offsets: bool) -> str:
-    """Return the command that continues the query after a failover, without a second result for a stream's record."""
+def restart_start(query: QueryDefinition, *, has_moved_offsets: bool) -> str:
+    """Return the value of --from that continues the query without a second result for a stream's record."""
     if query.sink.kind == "TABLE":
-        start = "earliest"
-    elif has_moved_offsets and query.engine == "logctl":
-        start = "committed"
-    else:
-        start = "latest"
-    return f"`logctl sql query restart {query.id} --from {start}`"
+        return "earliest"
+    return "committed" if has_moved_offsets and query.engine == "logctl" else "latest"
+
+
+def restart_command(query: QueryDefinition, *, has_moved_offsets: bool) -> str:
+    """Return the command that restarts the query from its `restart_start`."""
+    return f"`logctl sql query restart {query.id} --from {restart_start(query, has_moved_offsets=has_moved_offsets)}`"
 
 
 def skipping_advice(query: QueryDefinition) -> str:

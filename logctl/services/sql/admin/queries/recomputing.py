@@ -9,7 +9,7 @@ from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.positions import ranges
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.input_history import InputHistory, result_changes
-from logctl.services.sql.model.mirrored import restart_command
+from logctl.services.sql.model.mirrored import restart_start
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
@@ -20,6 +20,13 @@ _COSTS: Final = (
     "destinations first; a mirror's target keeps the old results too, until you trim it. The trim also deletes rows "
     "of other producers, and results whose input has expired"
 )
+_START_COSTS: Final = {
+    "committed": (
+        "With --from committed, results are repeated or missing only as far as the offsets are older or newer than "
+        "the results"
+    ),
+    "latest": "A query with --from latest has no offsets to continue at, and skips its unread records",
+}
 
 
 def input_histories(session: Session, queries: Iterable[QueryDefinition]) -> dict[str, InputHistory]:
@@ -52,22 +59,24 @@ def recovery_advice(
     when: str,
 ) -> str:
     """Return the remedy for the `failed` ones among all `queries`. If computing again would change a stream's results,
-    the way that keeps them comes first. `has_offsets`: whether a query has committed offsets in its present inputs."""
+    the way that keeps them comes first. `has_offsets`: whether --from committed follows the existing results."""
     affected = _affected(failed, queries)
     changes = {query.id: list(result_changes(query, histories, query)) for query in affected}
-    replacing = f"run {when}: {', '.join(recomputing_steps(failed, queries))}. {_COSTS}"
     reasons = "; ".join(sentence for sentences in changes.values() for sentence in sentences)
-    changed = f"computing the results again can change them: {reasons}. " if reasons else ""
-    if not any(changes[query.id] for query in affected if query.sink.kind == "STREAM"):
-        skipping = "to keep those and skip the unread records, only restart these queries, with --from latest"
-        return f"{changed}{'To' if changed else 'to'} replace the results, {replacing}; {skipping}"
-    restarts = (restart_command(query, has_moved_offsets=has_offsets(query)) for query in failed)
-    return (
-        f"{changed}To keep the existing results of streams, run {when}: "
-        f"{', '.join((*_pausing_steps(failed), *restarts))}. With --from committed, results are repeated or missing "
-        "only as far as the offsets are older or newer than the results; --from latest skips the unread records. "
-        f"To replace the results instead, {replacing}"
-    )
+    replacing = f"run {when}: {', '.join(recomputing_steps(failed, queries))}. {_COSTS}"
+    keeping = f"run {when}: {_keeping_steps(failed, has_offsets)}"
+    start = f"computing the results again can change them: {reasons}. To" if reasons else "to"
+    if any(changes[query.id] for query in affected if query.sink.kind == "STREAM"):
+        return f"{start} keep the existing results of streams, {keeping}. To replace the results instead, {replacing}"
+    return f"{start} replace the results, {replacing}. To keep the existing results instead, {keeping}"
+
+
+def _keeping_steps(failed: Sequence[QueryDefinition], has_offsets: Callable[[QueryDefinition], bool]) -> str:
+    """Return the commands that restart the queries without emptying a topic, and what each kind of start costs."""
+    starts = {query.id: restart_start(query, has_moved_offsets=has_offsets(query)) for query in failed}
+    restarts = (f"`logctl sql query restart {query_id} --from {start}`" for query_id, start in starts.items())
+    costs = (cost for start, cost in _START_COSTS.items() if start in starts.values())
+    return ". ".join((", ".join((*_pausing_steps(failed), *restarts)), *costs))
 
 
 def upstream_queries(queries: Iterable[QueryDefinition], topic: str) -> list[QueryDefinition]:
