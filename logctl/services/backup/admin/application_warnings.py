@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final
 
 from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import topics_of
@@ -10,8 +11,9 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.names import RULES_TOPIC
-from logctl.client.service_records import customary_format
+from logctl.client.service_records import SERVICE_FORMATS, customary_format
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.selection import select_topic
@@ -24,6 +26,13 @@ from logctl.services.sql.admin.queries.recomputing import input_histories, recov
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.input_history import InputHistory
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
+
+_PIPELINE_PARTS: Final = {
+    "sql definitions": "the SQL queries",
+    "config": "the connectors",
+    "offset": "the offsets of source connectors",
+}
+"""By the role of a service's topic."""
 
 
 def application_warnings(session: Session, store: BackupStore, steps: Sequence[Step]) -> Iterator[str]:
@@ -50,8 +59,20 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
             yield from _connector_warnings(session, store, topic)
 
 
-def service_topic_warnings(reasons: Mapping[str, str]) -> Iterator[str]:
-    """Yield at most three warnings about the topics that a restore leaves out, because they hold a service's state."""
+def service_topic_warnings(
+    session: Session, topics: Mapping[str, SavedTopic], command: Callable[[Sequence[str]], str]
+) -> Iterator[str]:
+    """Yield at most four warnings about the topics that a restore leaves out, because they hold a service's state.
+    `command` returns the command that restores the given topics with this restore's options."""
+    reasons = {name: topic["service"] for name, topic in topics.items()}
+    roles = {name: role for name, topic in topics.items() if (role := _lacking_role(session, name, topic))}
+    if roles:
+        lacking = " and ".join(text for role, text in _PIPELINE_PARTS.items() if role in roles.values())
+        yield (
+            f"this restore leaves out {lacking}; without them, new queries and connectors would write earlier records "
+            f"again. After this restore, and before you apply SQL scripts or start a Connect worker, run "
+            f"`{command(list(roles))}`"
+        )
     of_queries = [name for name in reasons if name == STATUS_TOPIC or name.startswith(CHANGELOG_PREFIX)]
     if of_queries:
         yield f"left out, because SQL queries start without state after a restore: {join_names(of_queries, 5)}"
@@ -60,11 +81,21 @@ def service_topic_warnings(reasons: Mapping[str, str]) -> Iterator[str]:
             "the team's journal and rules are not restored; on a new cluster, run `logctl audit share --rules FILE`, "
             "and adopt hotfixes in the state files before a job runs"
         )
-    others = [name for name in reasons if name not in (RULES_TOPIC, *of_queries)]
+    others = [name for name in reasons if name not in (RULES_TOPIC, *of_queries, *roles)]
     if len(others) == 1:
         yield f"topic {others[0]} is restored only with --topic {others[0]}: {reasons[others[0]]}"
     elif others:
         yield f"restored only with --topic NAME, because they hold the state of services: {', '.join(others)}"
+
+
+def _lacking_role(session: Session, name: str, topic: SavedTopic) -> str | None:
+    """Return the role of a saved topic that holds queries or connectors, unless the cluster still has that topic."""
+    formats = (entry for entry in SERVICE_FORMATS if entry.text in topic["service"])
+    known = next(formats, None) or customary_format(name)
+    if known is None or known.role not in _PIPELINE_PARTS or not any(extents_of([topic])):
+        return None
+    existing = existing_topic(session, name)
+    return None if existing and existing.id_text == topic["id"] else known.role
 
 
 def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:

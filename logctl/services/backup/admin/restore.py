@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from hashlib import sha256
 from typing import Final, NamedTuple
 
@@ -10,6 +11,7 @@ from logctl.admin.acls.acls import Grant
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.journal.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
@@ -23,13 +25,13 @@ from logctl.services.backup.admin.application_warnings import application_warnin
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
-from logctl.services.backup.admin.restore_advice import replace_command
+from logctl.services.backup.admin.restore_advice import bare_restore_command, replace_command
 from logctl.services.backup.admin.restore_room import room_warnings
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
 from logctl.services.backup.admin.successors import ReplaceCommand, namesake_warnings, preferred_source
-from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
+from logctl.services.backup.model.points import Point, PointIndex, SavedTopic, point_time_ms
 from logctl.services.backup.model.selection import TopicSource, around, existing_topics, namesakes, source_of
 from logctl.services.backup.model.store import BackupStore
 from logctl.tier.store import ObjectDamaged, StoreFault
@@ -113,14 +115,14 @@ class RestoreRequest(NamedTuple):
         """Return the plans and the refusals, by saved topic. Raises the first refusal if no topic is left to write."""
         location, digest, plans = self.store.locate(session), self._digest(session), {}
         refused: dict[str, LogctlError] = {}
-        of_services: dict[str, str] = {}
+        of_services: dict[str, SavedTopic] = {}
         needed_bytes = 0
         for source in sorted(sources, key=lambda source: source["base"]):
             name = source["topic"]
             try:
                 planner = TopicPlanner(session, store, source, self.options, replaces=self.replace)
                 if planner.saved["service"] and name not in self.topics:
-                    of_services[name] = planner.saved["service"]
+                    of_services[name] = planner.saved
                 else:
                     plans[name] = planner.plan(location, digest)
                     needed_bytes += planner.needed_bytes
@@ -135,8 +137,15 @@ class RestoreRequest(NamedTuple):
         if lacks_room := tuple(room_warnings(session, needed_bytes)):
             warnings += lacks_room
             plans = {name: plan._replace(needs_confirmation=True) for name, plan in plans.items()}
-        warnings += service_topic_warnings(of_services)
+        warnings += service_topic_warnings(session, of_services, partial(self._command_for_topics, session))
         return plans, refused
+
+    def _command_for_topics(self, session: Session, topics: Sequence[str]) -> str:
+        """Return the command that restores further topics under their own names, from the same time."""
+        options = self.options._replace(name=None).command_arguments()
+        arguments = {**options, "topics": topics, "point": self.point, "no_schemas": not self.schemas}
+        command = bare_restore_command(session, self.store.locate(session), self._until_ms(), arguments)
+        return command_for(session.target, command)
 
     def _replace_command(self, session: Session) -> ReplaceCommand:
         location, options = self.store.locate(session), self.options.command_arguments()

@@ -30,20 +30,30 @@ def replace_command(session: Session, store: StoreLocation, source: TopicSource,
 
 def bare_replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> str:
     """Return the command without the cluster's flags, as a plan stores it."""
-    settings, until_ms = session.connection_settings, source["until_ms"]
-    of_context = settings.backup_store if settings.named_store is None else None  # another shell lacks the variable
-    is_default = of_context and url_of(of_context) == store["url"]
     arguments = {
-        "store": None if is_default else store["url"],
-        "store_config": store["settings"],
         "topics": [source["topic"]],
-        "until": None if until_ms is None else f"@{until_ms}",
         "point": source["following"] or source["base"],
         "end_offset": {number: str(end) for number, end in source.get("end_offsets", {}).items()},
         "replace": True,
         **options,
     }
-    return find("backup", "restore").command_line({name: value for name, value in arguments.items() if value})
+    return bare_restore_command(session, store, source["until_ms"], arguments)
+
+
+def bare_restore_command(
+    session: Session, store: StoreLocation, until_ms: int | None, arguments: Mapping[str, object]
+) -> str:
+    """Return `backup restore` from this store with these arguments by name, without the cluster's flags."""
+    settings = session.connection_settings
+    of_context = settings.backup_store if settings.named_store is None else None  # another shell lacks the variable
+    is_default = of_context and url_of(of_context) == store["url"]
+    given = {
+        "store": None if is_default else store["url"],
+        "store_config": store["settings"],
+        "until": None if until_ms is None else f"@{until_ms}",
+        **arguments,
+    }
+    return find("backup", "restore").command_line({name: value for name, value in given.items() if value})
 
 
 def replace_hint(target: ClusterTarget, bare_command: str) -> str:

@@ -16,11 +16,18 @@ def test_a_refusal_is_the_first_warning():
     assert restore.plan(None).warnings == ("topic orders is not restored: no store", "other")
 
 
-def test_the_topics_of_services_share_their_warnings():
-    names = [STATUS_TOPIC, *(f"{CHANGELOG_PREFIX}{number}" for number in range(9)), "_schemas", "connect-configs"]
-    state, others = application_warnings.service_topic_warnings(dict.fromkeys(names, "it holds state"))
+def test_the_topics_of_services_share_their_warnings(monkeypatch):
+    names = [STATUS_TOPIC, *(f"{CHANGELOG_PREFIX}{number}" for number in range(9)), "_schemas", "connect-status"]
+    reasons = dict.fromkeys([*names, "connect-configs", "kept-connect-configs"], "it holds state")
+    reasons["positions"] = "the topic holds Kafka Connect's source offsets"
+    partitions = [{"extents": [{"records": 1}]}]
+    topics = {name: {"id": name, "service": reason, "partitions": partitions} for name, reason in reasons.items()}
+    existing = {"kept-connect-configs": Mock(id_text="kept-connect-configs"), "positions": Mock(id_text="new")}
+    monkeypatch.setattr(application_warnings, "existing_topic", lambda _, name: existing.get(name))
+    connectors, state, others = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
+    assert connectors.endswith("run `connect-configs positions`")
     assert "SQL queries start without state" in state
-    assert all(word in others for word in ("_schemas", "connect-configs", "--topic"))
+    assert all(word in others for word in ("_schemas", "connect-status", "kept-connect-configs", "--topic"))
 
 
 def test_the_changelog_of_an_ended_query_is_no_lost_topic():
