@@ -3,7 +3,7 @@
 Every subject is copied unless it is excluded by name, because any record may have its ids. The comparison and the
 writer are those of `schema import`. A subject that contradicts the target's registry is reported and left as it is,
 together with the subjects that refer to it. schema_settings.py copies the settings, schema_ids.py keeps the registries
-from assigning the same ids, and schema_versions.py continues a subject that has grown on both sides.
+from assigning the same ids, and the registry's schema_versions.py continues a subject that has grown on both sides.
 """
 
 from __future__ import annotations
@@ -31,7 +31,6 @@ from logctl.services.mirror.admin.schema_ids import (
     needed_placeholders,
 )
 from logctl.services.mirror.admin.schema_settings import ComparedSettings, SettingsComparison, write_settings
-from logctl.services.mirror.admin.schema_versions import new_numbers, renumbered, renumbering_warnings
 from logctl.services.mirror.model.account_rules import topic_rule
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import DENIED_EXTRA, MirrorProblem
@@ -40,6 +39,7 @@ from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.import_plan import ExportComparison, SubjectGap, import_order
 from logctl.services.registry.admin.register import until_visible
+from logctl.services.registry.admin.schema_versions import new_numbers, renumbered, renumbering_warnings
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE
 from logctl.services.registry.admin.subjects import versions_by_subject
 from logctl.services.registry.admin.version_writer import VersionWriter
