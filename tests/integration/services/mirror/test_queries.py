@@ -127,7 +127,9 @@ def test_the_account_advises_copying_only_the_definitions(pair: ClusterPair) -> 
 def test_without_the_source_the_advice_computes_each_result_once(pair: ClusterPair, tmp_path: Path) -> None:
     pair.run_once(*CARRIED)
     text = fail_over(pair.target, "--source-lost")
+    text, keeping = text.split("To keep the existing results instead")
     assert "get all results again" in text
+    assert ("--from committed" in keeping, "--from latest" in keeping) == (True, False)
     for command in dict.fromkeys(re.findall("`logctl ((?:sql query pause|topic trim|sql query restart) .*?)`", text)):
         assert command.endswith(f"-b {pair.target.address}")
         pair.target.logctl(*shlex.split(command), "-y")
@@ -148,7 +150,7 @@ def test_a_lost_source_changes_the_advice_of_a_query_that_failed_earlier(pair: C
         await_problem(target, '"state": "failed"')
         fail_over(target, "--source-lost")
         for text in run_listing(target, "describe", "billed"), health(target, 1):
-            assert ("--from committed" in text, "logctl topic trim billed --to-latest" in text) == (False, True)
+            assert text.index("logctl topic trim billed --to-latest") < text.index("--from committed")
         assert "logctl topic trim billed --to-latest" in restart_preview(target)
 
 

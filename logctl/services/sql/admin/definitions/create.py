@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple, cast
+from typing import Any, Final, NamedTuple, cast
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
@@ -58,7 +58,14 @@ from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_w
 from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
-from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, former_rules, replanned
+from logctl.services.sql.model.definitions import (
+    DEFINITIONS_TOPIC,
+    RELATION_PREFIX,
+    QueryDefinition,
+    QueryEngine,
+    former_rules,
+    replanned,
+)
 from logctl.services.sql.model.evolution import serves_input
 from logctl.services.sql.model.formats.rules import check_formats, check_writable, record_parts
 from logctl.services.sql.model.ksql.planning import plan_query
@@ -67,6 +74,11 @@ from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
 
 Creation = CreateRelation | CreateAsSelect | InsertSelect
+
+_RESTORE_ADVICE: Final = (
+    f"after the restore of a backup, get the earlier queries back instead, by adding --topic {DEFINITIONS_TOPIC} to "
+    "`logctl backup restore`"
+)
 
 
 class CreateStatement(NamedTuple):
@@ -126,6 +138,7 @@ class _DefinitionDraft:
         self._repeated: list[tuple[QueryDefinition, bool]] = []  # and whether the statement has IF NOT EXISTS
         self._notes: list[str] = []
         self._warnings: list[str] = []
+        self._doubles_results = False
 
     def add(self, entry: CreateStatement) -> None:
         statement = entry.statement
@@ -152,6 +165,7 @@ class _DefinitionDraft:
             *self._replacements.warnings,
             *new_queries.service_warnings(self._session, self._queries),
         ]
+        plans.append(Plan("", needs_confirmation=self._doubles_results))
         return sequence_of(title, plans, self._notes, warnings)
 
     # -- statements ----------------------------------------------------------------------------------------------------
@@ -219,7 +233,7 @@ class _DefinitionDraft:
             self._check_subjects(query)
         if existing is None and plan.sink.topic not in self._new_topics:
             used = new_queries.existing_topic(self._session, plan.sink.topic)
-            query = query._replace(foreign_ends=self._check_used_topic(plan.sink, used))
+            query = query._replace(foreign_ends=self._check_used_topic(query, used))
         topic = None if is_planned else self._new_topics.get(plan.sink.topic)
         if topic is not None and topic.partitions and plan.sink.kind == "TABLE" and query.engine == "logctl":
             query = query._replace(sink_partitions=topic.partitions, has_own_topic=True)
@@ -237,6 +251,12 @@ class _DefinitionDraft:
             new_queries.refuse_reserved_topic(self._session, topic.name, topic)
         self._warnings += self._samples.expiry_warnings(plan, entry.options)
         query = self._new_query(entry, plan)
+        is_first_writer = not self._definitions.writers_of(statement.name)
+        if is_first_writer and self._has_records(plan.sink.topic) and self._reads_old_records(query):
+            self._warnings.append(
+                f"topic {plan.sink.topic} already holds records; if an earlier query has computed them from the same "
+                f"input, the results will be there twice; {_RESTORE_ADVICE}"
+            )
         if query.engine == "logctl":  # on Flink, the result's existing subject would always give a warning
             self._check_subjects(query)
         self._commit(None, query)
@@ -489,16 +509,32 @@ class _DefinitionDraft:
             near = f"{error.hint} Otherwise " if isinstance(error, MisspelledTopic) else ""
             raise OperationFailed(error.message, f"{near}add PARTITIONS to WITH (...) to create the topic") from None
 
-    def _check_used_topic(self, sink: SqlRelation, topic: Topic) -> tuple[int, ...]:
+    def _has_records(self, name: str, reader: QueryDefinition | None = None) -> bool:
+        """Return whether the topic has records, or will get results of earlier records from a query of this draft.
+        With a `reader`, only the records from its start offsets count."""
+        if any(query.sink.topic == name and self._reads_old_records(query) for query in self._queries):
+            return True
+        topic = None if name in self._new_topics else new_queries.find_topic(self._session, name)
+        held = enumerate(new_queries.record_ranges(self._session, topic) if topic else ())
+        return any(end > max(first, reader.start_offset(name, n) if reader else 0) for n, (first, end) in held)
+
+    def _reads_old_records(self, query: QueryDefinition) -> bool:
+        return any(self._has_records(relation.topic, query) for relation in query.inputs if relation.kind == "STREAM")
+
+    def _check_used_topic(self, query: QueryDefinition, topic: Topic) -> tuple[int, ...]:
         """Warn about an existing result topic. Return its end offsets if it has records."""
-        held = new_queries.record_ranges(self._session, topic)
+        sink, held = query.sink, new_queries.record_ranges(self._session, topic)
         if has_records := any(end > first for first, end in held):
-            effect = "will be there twice" if sink.kind == "STREAM" else "stay as stale rows unless their key recurs"
-            self._warnings.append(
-                f"topic {topic.name} already holds records, which will become part of {label(sink)}, so the results "
-                f"of an earlier query {effect}; change a query with CREATE OR REPLACE instead of DROP, or start afresh "
-                f"after DROP {sink.kind} ... DELETE TOPIC"
-            )
+            sentence = f"topic {topic.name} already holds records, which will become part of {label(sink)}"
+            is_doubled = sink.kind == "STREAM" and self._reads_old_records(query)
+            if is_doubled or sink.kind == "TABLE":
+                effect = "will be there twice" if is_doubled else "stay as stale rows unless their key recurs"
+                sentence += (
+                    f", so the results of an earlier query {effect}; change a query with CREATE OR REPLACE instead of "
+                    f"DROP, or start afresh after DROP {sink.kind} ... DELETE TOPIC; {_RESTORE_ADVICE}"
+                )
+            self._warnings.append(sentence)
+            self._doubles_results |= is_doubled
         if sink.window_retention_ms is not None:
             self._warnings.append(
                 f"topic {topic.name} keeps its own settings, so RETENTION limits only what pull queries return"
