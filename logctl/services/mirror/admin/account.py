@@ -66,7 +66,7 @@ def source_account(
         if definition.copies_schemas:
             from logctl.services.mirror.admin.account_schemas import with_schemas
 
-            return with_schemas(account, reading, writing, definition, is_planned=plan is not None)
+            return with_schemas(account, reading, writing, definition, control, is_planned=plan is not None)
         from logctl.services.registry.admin.connection import registry_of
 
         names = registry_of(reading.until(deadline.at_most(_SUBJECT_NAMES_S))).subjects(deleted=True)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from logctl.admin.contexts.services import reported_cluster_id
 from logctl.admin.contexts.session import Session
+from logctl.client.deadline import now_ms
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.admin.account_comparison import differing_item
 from logctl.services.mirror.admin.schema_settings import ComparedSettings
@@ -17,23 +18,40 @@ from logctl.services.mirror.model.account import (
     SourceAccount,
 )
 from logctl.services.mirror.model.account_rules import with_items
+from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.instance_status import copies_as_0_4, has_denied_extras
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.plugin import REGISTRY
 
 
 def with_schemas(
-    account: SourceAccount, reading: Session, writing: Session, definition: MirrorDefinition, *, is_planned: bool
+    account: SourceAccount,
+    reading: Session,
+    writing: Session,
+    definition: MirrorDefinition,
+    control: MirrorControl,
+    *,
+    is_planned: bool,
 ) -> SourceAccount:
     """Add the subjects and the registry's differing settings. `is_planned`: count what the mirror would write."""
     plan = SchemaCopier(reading, writing).plan(definition, account.mirrored_topics(), writing.deadline, is_quick=True)
-    if not plan.conflicts and (is_planned or not plan.missing):
+    if not plan.conflicts and (is_planned or not _stays_missing(plan, control)):
         account = with_copied_registry(account, reading, definition)
     if plan.has_unread_settings:
         reason = "the registry has too many subjects to compare all their settings here"
         account = account.with_unlisted(AccountKind.SETTING, reason)
     settings = [item for compared in plan.settings for item in _setting_items(compared, is_planned)]
     return with_items(account, [*_subject_items(plan, definition, is_planned), *settings])
+
+
+def _stays_missing(plan: SchemasPlan, control: MirrorControl) -> bool:
+    """Return whether the target lacks a schema that the mirror will not copy. Any other missing schema is lag."""
+    if control.phase.is_failed_over:
+        return bool(plan.missing)
+    instances = control.instances.values()
+    lacks_extras = copies_as_0_4(instances, now_ms()) or has_denied_extras(instances, now_ms())
+    return lacks_extras and any(entry.subject in plan.unrelated for entry in plan.missing)
 
 
 def _subject_items(plan: SchemasPlan, definition: MirrorDefinition, is_planned: bool) -> Iterator[AccountItem]:

@@ -145,10 +145,6 @@ class FailOverMirror(NamedTuple):
         """The account with the operator's decisions, and the items that are left. Raises FailoverRefused for an
         undecided item, unless the mirror has stopped for good."""
         account = mirror_account(session, mirror, reading)
-        if reading is not None and _waits_for_schemas(mirror, account):
-            from logctl.services.mirror.admin.account_schemas import with_copied_registry
-
-            account = with_copied_registry(account, reading, mirror.definition)
         left = left_items(mirror.control) | chosen_items(account, self.leave)
         if failover_stage(mirror.control) < FailoverStage.STOPPED:
             refuse_undecided(session, mirror.definition, account, left, self.source, is_source_lost=reading is None)
@@ -173,14 +169,6 @@ class FailOverMirror(NamedTuple):
         sentence = f"wait until mirror {name} has copied every record, then stop the mirror permanently"
         quiet_s = parse_duration_s(self.quiet_period or _QUIET_PERIOD)
         return Step("mirror.stop", sentence, StopArguments({**arguments, "quiet_s": quiet_s}), Risk.DISRUPTIVE)
-
-
-def _waits_for_schemas(mirror: FoundMirror, account: SourceAccount) -> bool:
-    """Return whether the first step will wait for the missing schemas. That step then checks the account again."""
-    reasons = {item.reason for item in account.items if item.kind is AccountKind.SUBJECT}
-    if AccountReason.NOT_YET not in reasons or AccountReason.STOPPED in reasons:
-        return False
-    return not (mirror.control.phase.is_failed_over or copies_as_0_4(mirror.control.instances.values(), now_ms()))
 
 
 def source_for_failover(session: Session, definition: MirrorDefinition, source: str | None) -> Session:

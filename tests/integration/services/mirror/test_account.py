@@ -21,6 +21,7 @@ from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets, fetch
 from logctl.client.deadline import Deadline, now_ms
 from logctl.common.errors import AccessDenied
 from logctl.schemas.registry_client import SchemaRegistryClient
+from logctl.services.mirror.admin.schemas import SchemaCopier
 from logctl.services.mirror.model.account_records import stored_account
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.control_json import decode, encode
@@ -441,6 +442,23 @@ def test_denied_writes_that_no_record_needs_do_not_block_a_failover(pair: Cluste
         assert "not allowed" in mirror_to_new("run", "--from", "old", "--schemas", "--once").err
         assert new.get("/config/orders-value")["compatibilityLevel"] == "FULL"
         assert re.search("has not copied .*other-value.*denied", mirror_to_new("failover", *QUIET).err)
+
+
+def test_a_schema_that_is_on_its_way_leaves_nothing_behind(pair: ClusterPair, monkeypatch: pytest.MonkeyPatch) -> None:
+    pair.source.create("orders")
+    create_registry_topic(pair.source)
+    with running_registry() as old, running_registry() as new:
+        for context, side, url in (("old", pair.source, old.url), ("new", pair.target, new.url)):
+            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={url}")
+        mirror_to_new("run", "--from", "old", "--schemas", "--once")
+        old.register("orders-value", avro_record("a"))
+        monkeypatch.setattr(SchemaCopier, "__call__", lambda *_: [])  # the account is stored before the next copy
+        mirror_to_new("run", "--from", "old", "--schemas", "--once")
+        found = reasons(mirror_to_new("account", "--source-lost", "-o", "json").json)
+        assert (found["subject:orders-value"], found["topic:_schemas"]) == ("not_yet", None)
+        assert "_schemas" not in run_command("cluster", "health", "-C", "new").out
+        assert "orders-value" in mirror_to_new("failover", "--source-lost", "--dry-run").out
+        mirror_to_new("failover", "--source-lost", "-y")
 
 
 def test_a_failover_names_what_a_mirror_of_release_0_4_does_not_copy(pair: ClusterPair) -> None:

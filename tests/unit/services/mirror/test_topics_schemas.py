@@ -19,10 +19,12 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 from logctl.security.http_json import JsonService
 from logctl.services.mirror.admin.account_schemas import with_schemas
-from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT, placeholder_id, shared_ids_warnings
+from logctl.services.mirror.admin.schema_ids import placeholder_id, shared_ids_warnings
 from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries
 from logctl.services.mirror.model.account import SourceAccount
+from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.registry.admin.schema_versions import PLACEHOLDER_SUBJECT
 
 pytestmark = pytest.mark.slow
 
@@ -52,7 +54,7 @@ class Registries:
 
     def uncopied(self) -> dict[str, str]:
         sessions = self.session(self.source), self.session(self.target)
-        account = with_schemas(SourceAccount(()), *sessions, DEFINITION, is_planned=False)
+        account = with_schemas(SourceAccount(()), *sessions, DEFINITION, MirrorControl("a", {}), is_planned=False)
         return {item.name: item.reason for item in account.items if item.reason}
 
     def copy(self, *topics: str, has_prefix: bool = False) -> list[str]:
