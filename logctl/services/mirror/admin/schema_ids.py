@@ -21,9 +21,9 @@ from logctl.schemas.registry_client import (
     context_of,
 )
 from logctl.services.registry.admin.highest_ids import ids_text, import_soft_deleted
+from logctl.services.registry.admin.schema_versions import PLACEHOLDER_SUBJECT, is_placeholder
 from logctl.services.registry.admin.subjects import versions_by_subject
 
-PLACEHOLDER_SUBJECT: Final = "_logctl_reserved_ids"
 _DISTANCE: Final = 50_000
 """So many schemas can be registered on one side before the other side's ids are reached."""
 _ROUNDING: Final = 1_000
@@ -42,10 +42,6 @@ NO_IMPORT_ADVICE: Final = (
 )
 
 IdsByContext = Mapping[str, Collection[int]]
-
-
-def is_placeholder(subject: str) -> bool:
-    return subject == context_of(subject) + PLACEHOLDER_SUBJECT
 
 
 def ids_by_context(versions: Iterable[RegisteredVersion]) -> dict[str, set[int]]:

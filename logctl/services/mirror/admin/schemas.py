@@ -22,11 +22,9 @@ from logctl.schemas.registry_client import IMPORT, READ_ONLY_MODES, RegisteredVe
 from logctl.services.mirror.admin.schema_ids import (
     NO_IMPORT,
     NO_IMPORT_ADVICE,
-    PLACEHOLDER_SUBJECT,
     IdsByContext,
     ids_by_context,
     import_placeholder,
-    is_placeholder,
     lacks_import_mode,
     needed_placeholders,
 )
@@ -39,7 +37,13 @@ from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.import_plan import ExportComparison, SubjectGap, import_order
 from logctl.services.registry.admin.register import until_visible
-from logctl.services.registry.admin.schema_versions import new_numbers, renumbered, renumbering_warnings
+from logctl.services.registry.admin.schema_versions import (
+    PLACEHOLDER_SUBJECT,
+    is_placeholder,
+    new_numbers,
+    renumbered,
+    renumbering_warnings,
+)
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE
 from logctl.services.registry.admin.subjects import versions_by_subject
 from logctl.services.registry.admin.version_writer import VersionWriter

@@ -15,7 +15,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import counted, join_names
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import (
     READ_ONLY_MODES,
@@ -35,6 +35,13 @@ from logctl.services.registry.admin.export_folder import (
     read_export,
 )
 from logctl.services.registry.admin.highest_ids import ids_text, plan_reservation
+from logctl.services.registry.admin.schema_versions import (
+    PLACEHOLDER_SUBJECT,
+    is_placeholder,
+    new_numbers,
+    renumbered,
+    renumbering_warnings,
+)
 from logctl.services.registry.admin.settings import (
     COMPATIBILITY,
     GLOBAL,
@@ -45,7 +52,14 @@ from logctl.services.registry.admin.settings import (
     refuse_mode,
     setting_step,
 )
-from logctl.services.registry.admin.subjects import DELETED, VersionKey, observed, renewing_progress, version_states
+from logctl.services.registry.admin.subjects import (
+    DELETED,
+    VersionKey,
+    observed,
+    renewing_progress,
+    version_states,
+    versions_by_subject,
+)
 from logctl.services.registry.model.decisions import MAX_RECORD_BYTES
 from logctl.services.registry.model.errors import Code
 from logctl.services.registry.model.records import encode_json
@@ -193,6 +207,44 @@ class ExportComparison:
             return False
 
 
+def continued_export(registry: SchemaRegistryClient, export: RegistryExport) -> tuple[RegistryExport, list[str]]:
+    """Return the export with the version numbers that a mirror would give in this registry, and a warning for each
+    renumbered subject. Only an export or a registry with a mirror's placeholder is renumbered. A registry keeps its
+    own placeholder."""
+    names = {subject.name for subject in export.subjects}
+    if not any(map(is_placeholder, names)) and not _has_placeholder(registry):
+        return export, []
+    present = versions_by_subject(
+        registry,
+        lambda _: registry.deadline.renew(),
+        deleted=True,
+        wanted=lambda name: name in names or is_placeholder(name),
+    )
+    subjects = [
+        subject for subject in export.subjects if not _is_other_placeholder(subject, present.get(subject.name, ()))
+    ]
+    numbers: dict[VersionKey, int] = {}
+    for subject in subjects:
+        placeholders = present.get(context_of(subject.name) + PLACEHOLDER_SUBJECT, ())
+        reserved = min((entry.id for entry in placeholders), default=None)
+        numbers.update(new_numbers(subject.versions, present.get(subject.name, ()), reserved))
+    return export._replace(subjects=[renumbered(subject, numbers) for subject in subjects]), renumbering_warnings(
+        numbers
+    )
+
+
+def _has_placeholder(registry: SchemaRegistryClient) -> bool:
+    try:
+        return bool(registry.versions(PLACEHOLDER_SUBJECT, deleted=True))
+    except AccessDenied:
+        return False
+
+
+def _is_other_placeholder(subject: ExportedSubject, present: Sequence[RegisteredVersion]) -> bool:
+    exported = {(entry.version, entry.id) for entry in subject.versions}
+    return is_placeholder(subject.name) and any((entry.version, entry.id) not in exported for entry in present)
+
+
 def importable_subjects(registry: SchemaRegistryClient, export: RegistryExport) -> Sequence[ExportedSubject]:
     """Return the subjects with modes that the registry accepts: logctl's has READONLY_OVERRIDE only as global mode."""
     if not any(map(_has_override, export.subjects)) or not registry.is_logctl():
@@ -276,9 +328,10 @@ class ImportSchemas(NamedTuple):
         ]
         session.deadline.renew()
         registry = registry_of(session)
-        comparison = ExportComparison(registry, export)
+        continued, renumberings = continued_export(registry, export)
+        comparison = ExportComparison(registry, continued)
         with renewing_progress(session) as report:
-            for subject in importable_subjects(registry, export):
+            for subject in importable_subjects(registry, continued):
                 gaps.append(comparison.gap(subject))
                 for entry in gaps[-1].missing:
                     warnings.append(comparison.parse_warning(entry))
@@ -293,7 +346,8 @@ class ImportSchemas(NamedTuple):
             raise
         open_gaps = [gap for gap in gaps if gap.missing or gap.new_settings]
         ids, id_warnings = plan_reservation(registry, export, comparison.unassigned)
-        return _ComparedImport(self._replace(directory=str(folder)), export, open_gaps, (*distinct, *id_warnings), ids)
+        request, sentences = self._replace(directory=str(folder)), (*distinct, *renumberings, *id_warnings)
+        return _ComparedImport(request, export, open_gaps, sentences, ids, bool(renumberings))
 
 
 class _ComparedImport(NamedTuple):
@@ -302,6 +356,7 @@ class _ComparedImport(NamedTuple):
     gaps: Sequence[SubjectGap]
     warnings: Sequence[str]
     highest_ids: Mapping[str, int]
+    is_renumbered: bool
 
     def check(self) -> None:
         """The comparison has checked everything."""
@@ -363,8 +418,10 @@ class _ComparedImport(NamedTuple):
             self.highest_ids
         )
         undo = Undo(f"{IMPORT_KIND}.revert", back, undoing, Risk.DESTRUCTIVE)
-        is_override = any(gap.settings[name] for gap in self.gaps for name in gap.new_settings)
-        risk = Risk.DISRUPTIVE if is_override or any(map(_changes_existing_subject, self.gaps)) else Risk.SAFE
+        changes_existing = self.is_renumbered or any(
+            gap.settings[name] for gap in self.gaps for name in gap.new_settings
+        )
+        risk = Risk.DISRUPTIVE if changes_existing or any(map(_changes_existing_subject, self.gaps)) else Risk.SAFE
         return Step(_RUN, f"import {size} from {directory}", arguments, risk, (Resource(IMPORT_KIND, directory),), undo)
 
 

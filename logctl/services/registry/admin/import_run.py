@@ -36,6 +36,7 @@ from logctl.services.registry.admin.import_plan import (
     ImportArguments,
     RevertArguments,
     SubjectGap,
+    continued_export,
     importable_subjects,
     refuse_conflicts,
 )
@@ -134,6 +135,7 @@ class _Import:
             message = f"the schema export in the folder {self._resource.name} has changed since the plan was made"
             raise StalePlan(message, "repeat the command")
         self._registry.deadline.renew()
+        export, _ = continued_export(self._registry, export)
         importable = importable_subjects(self._registry, export)
         subjects = {subject.name: subject for subject in importable if subject.name in self._before}
         comparison, gaps = ExportComparison(self._registry, export), []

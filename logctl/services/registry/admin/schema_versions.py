@@ -8,12 +8,20 @@ A subject that only has the name of the source's subject is not continued: its v
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import Final
 
-from logctl.schemas.registry_client import RegisteredVersion
+from logctl.schemas.registry_client import RegisteredVersion, context_of
 from logctl.services.registry.admin.export_folder import ExportedSubject
+
+PLACEHOLDER_SUBJECT: Final = "_logctl_reserved_ids"
+"""With this subject, a mirror keeps the new ids of two registries apart."""
 
 NewNumbers = Mapping[tuple[str, int], int]
 """By the target's name of a subject and a version on the source, the different number of the version on the target."""
+
+
+def is_placeholder(subject: str) -> bool:
+    return subject == context_of(subject) + PLACEHOLDER_SUBJECT
 
 
 def new_numbers(
