@@ -29,7 +29,7 @@ LeaderRound = Callable[[MirrorDefinition, Deadline], Sequence[MirrorProblem]]
 
 class LeaderTask:
     """`run` has a thread of its own; any thread may read `problems`, and call `run_round`. `has_run`: a round has
-    ended, perhaps with an error. A change in the result of `follows` makes a round due."""
+    ended, perhaps with an error. A change in the result of `follows` makes a round due, and so does `is_urgent`."""
 
     def __init__(
         self,
@@ -38,9 +38,11 @@ class LeaderTask:
         interval_s: float,
         shared: SharedControl,
         follows: Callable[[], object] = tuple,
+        is_urgent: Callable[[], bool] = bool,
     ) -> None:
         self.has_run = False
         self._follows = follows
+        self._is_urgent = is_urgent
         self.problems: Sequence[MirrorProblem] = ()
         self._area = area
         self._work = work
@@ -54,7 +56,7 @@ class LeaderTask:
         """A round is due after the interval, and when the definition, an acceptance or a decision has changed."""
         while not lifetime.cancelled:
             try:
-                if is_leader() and (time.monotonic() >= self._due_s or self._read_inputs() != self._inputs):
+                if is_leader() and self._is_due():
                     self.run_round(lifetime)
             except LogctlError as error:
                 if not lifetime.cancelled:
@@ -76,6 +78,9 @@ class LeaderTask:
                     self.problems = problems
             self.has_run = True
             self._due_s = time.monotonic() + self._interval_s
+
+    def _is_due(self) -> bool:
+        return time.monotonic() >= self._due_s or self._read_inputs() != self._inputs or self._is_urgent()
 
     def _read_inputs(self) -> object:
         control = self._shared.control

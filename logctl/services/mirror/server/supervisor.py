@@ -130,7 +130,9 @@ class MirrorSupervisor:
         trimmer = RepartitionTrimmer(source, target, shared, partial(service.log, "groups"))
         self._mover = GroupMover(source, target, self._may_move, trimmer)
         self._accounts = AccountKeeper(source, target, shared, settings, partial(service.log, "groups"))
-        self._topics = LeaderTask("topics", publisher.publish, timing.topic_interval_s, shared)
+        self._topics = LeaderTask(
+            "topics", publisher.publish, timing.topic_interval_s, shared, is_urgent=follower.registry.has_changed
+        )
         self._groups = LeaderTask(
             "groups", self._move_groups, timing.group_interval_s, shared, lambda: self._topics.has_run
         )

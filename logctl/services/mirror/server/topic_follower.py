@@ -20,6 +20,7 @@ from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.services.mirror.model.topic_planner import plan_topics
 from logctl.services.mirror.model.topic_settings import RETENTION_MS
 from logctl.services.mirror.server.copy_retention import CopyRetention
+from logctl.services.mirror.server.registry_watch import RegistryWatch
 
 SchemaCopy = Callable[[MirrorDefinition, Collection[str], Deadline], Iterable[MirrorProblem]]
 """Copies the schemas for a definition and its source topics. The command line supplies it, because services may not
@@ -60,6 +61,7 @@ class TopicFollower:
         self._copy_schemas = copy_schemas
         self._retention = CopyRetention(source, target, log)
         self._left_out: set[str] = set()
+        self.registry = RegistryWatch(source)
 
     def follow(self, definition: MirrorDefinition, deadline: Deadline) -> FollowedTopics:
         """Raises the errors of a cluster that does not answer. Failures of ACLs and schemas are problems."""
@@ -77,6 +79,7 @@ class TopicFollower:
         problems = [MirrorProblem("topics", problem) for problem in plan.problems] + acl_problems
         problems += self._retention.apply(plan, deadline)
         if definition.copies_schemas and self._copy_schemas is not None:
+            self.registry.watch()
             try:
                 started_ms = now_ms()
                 for problem in self._copy_schemas(definition, plan.partitions.keys(), deadline):

@@ -10,15 +10,19 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from support.clusters.mirrors import ClusterPair, cluster_pair
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, cluster_pair
 from support.clusters.registry import RegistryClient, avro_record, running_registry
 from support.command_runner import CommandResult, run_command
 from support.fakes.scripted_http import scripted_http
+from support.waiting import wait_until
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT
+from logctl.services.mirror.admin.schema_ids import import_placeholder
+from logctl.services.mirror.model.account_records import stored_account
 from logctl.services.mirror.model.control import ControlWriter, read_control
 from logctl.services.mirror.model.control_json import encode
+from logctl.services.registry.admin.connection import registry_of
+from logctl.services.registry.admin.schema_versions import PLACEHOLDER_SUBJECT
 from logctl.wire.records import NewRecord
 
 _numbers = itertools.count()
@@ -172,3 +176,35 @@ def test_without_schemas_an_id_that_the_target_lacks_is_named(case: SchemaCase) 
     copy_without_schemas(case)
     assert case.verify(6)[0] == "incomplete"
     assert "lacks schema id 1;" in case.preview()
+
+
+def test_the_remedy_after_a_loss_works_when_a_producer_has_registered_again(case: SchemaCase, tmp_path: Path) -> None:
+    subject, folder = f"{case.name}-value", str(tmp_path / "export")
+    for registry in (case.old, case.new):
+        registry.call("PUT", "/config", {"compatibility": "NONE"})
+    case.old.register(subject, avro_record("a"))
+    with open_session(ClusterTarget(context="old"), 60) as session:
+        import_placeholder(registry_of(session), "", 100)  # as an earlier failback leaves it
+    case.run()
+    lost_id = case.old.register(subject, avro_record("b"))
+    own_id = case.new.register(subject, avro_record("b"))
+    logctl("schema", "export", folder, "-C", "old")
+    assert "version 2 is version 3" in logctl("schema", "import", folder, "-C", "new", "-y").err
+    assert case.new.get(f"/schemas/ids/{lost_id}")["schema"] == case.new.get(f"/schemas/ids/{own_id}")["schema"]
+    again = logctl("schema", "import", folder, "-C", "new", "-y")
+    assert "already has everything" in again.out + again.err
+
+
+def test_a_new_schema_is_copied_before_the_next_periodic_check(case: SchemaCase, tmp_path: Path) -> None:
+    source, subject = case.pair.source, f"{case.name}-value"
+    source.create_registry_topic("_schemas")
+    case.old.register(subject, avro_record("a"))
+    options = "--mirror", case.name, "--topic", case.name, "--schemas", "--topic-interval", "1h"
+    with MirrorProcess(tmp_path, "old", "new", *options) as mirror:
+        mirror.wait_for_log(" is ready")
+        case.write(None, encoded(1))
+        case.pair.wait_until_equal(case.name)
+        wait_until(lambda: stored_account(case.pair.target.control(case.name)), "the first rounds", PATIENCE_S)
+        case.old.register("shop.Event", avro_record("e", name="Event"))
+        source.produce("_schemas", [NewRecord(b'{"keytype":"NOOP","magic":0}', None)])  # this registry has no topic
+        wait_until(lambda: "shop.Event" in case.new.get("/subjects"), "the schema", 20)
