@@ -6,9 +6,12 @@ These are causes without a check, so that they never close a gate of the change 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.closed_topics import reopening_remedies
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy
 from logctl.admin.journal.team_topics import STATE_TOPIC
@@ -16,10 +19,12 @@ from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.deadline import Deadline
 
 if TYPE_CHECKING:
+    from logctl.admin.journal.history import JournalledPlan
     from logctl.admin.restoring.left_closed import ClosedTopic
     from logctl.admin.team.stopped_work import StoppedWork
 
 _ALL_TOPICS_EVERY_S: Final = 300.0
+_INTERRUPTION_SHOWN: Final = timedelta(days=1)
 
 
 class UnfinishedWorkReader:
@@ -28,6 +33,7 @@ class UnfinishedWorkReader:
     def __init__(self) -> None:
         self._triggered: list[str] = []
         self._next_search = Deadline(0.0)
+        self._own_plans = PlanReader()
 
     def causes(self, session: Session, view: ClusterView) -> list[Cause]:
         """Raises LogctlError."""
@@ -37,6 +43,9 @@ class UnfinishedWorkReader:
 
             abandoned = abandoned_work(session)
         causes = [abandoned_cause(work, view.closed_topics) for work in abandoned]
+        if STATE_TOPIC not in view.topics:
+            with suppress(OSError):
+                causes += _interrupted_moves(self._own_plans.read(session.cluster, of_team=False))
         if not session.cluster.offers("DescribeConfigs"):
             return causes
         if self._next_search.expired:
@@ -74,6 +83,36 @@ class UnfinishedWorkReader:
                     hint="" if trigger.plan_id else "check first that no trigger is running on another machine",
                     remedies=[change_remedy("restore the settings", "compact restore", topics=[topic])],
                 )
+
+
+def _interrupted_moves(plans: Sequence[JournalledPlan]) -> Iterator[Cause]:
+    """Yield the cause for this machine's last reassignment, if it was interrupted before it had begun all moves. Such
+    a plan cannot be closed, so the cause ends with the next reassignment, or after a day."""
+    record = max((plan for plan in plans if plan.moves_replicas), key=lambda plan: plan.changed_at, default=None)
+    if record is None:
+        return
+    from logctl.admin.journal.history import INTERRUPTED, UNKNOWN
+    from logctl.admin.journal.journal import Journal
+    from logctl.admin.listings.wording import counted
+    from logctl.admin.moves.reassignments import targets_in
+
+    was_killed = record.running and not Journal().is_running(record.plan_id)  # since the journal was read
+    is_recent = datetime.now(UTC) - datetime.fromisoformat(record.changed_at) < _INTERRUPTION_SHOWN
+    if not (is_recent and (was_killed or record.state in (INTERRUPTED, UNKNOWN))):
+        return
+    waiting = [step for number, step in enumerate(record.document["steps"]) if number not in record.steps]
+    if count := sum(len(targets_in(step["arguments"])) for step in waiting if step["action"] == "replicas.move"):
+        yield cause(
+            "change-abandoned",
+            "warning",
+            f"change {record.plan_id}",
+            "A reassignment was interrupted",
+            f"{record.plan_id} ({record.description}) is no longer running, and has not begun {counted(count, 'move')}",
+            remedies=[
+                read_remedy("finish the reassignment", ["audit", "resume", record.plan_id]),
+                read_remedy("roll the reassignment back", ["reassign", "rollback", record.plan_id]),
+            ],
+        )
 
 
 def _is_closed_by(topic: ClosedTopic, work: StoppedWork) -> bool:

@@ -29,7 +29,7 @@ def run(cluster, tmp_path, monkeypatch):
 
     def run(line, code=0, **options):
         result = operator.run(line, **options)
-        assert result.code == code, f"{line}: {result.err}"
+        assert code in (result.code, None), f"{line}: {result.err}"
         reader.await_brokers()
         return result
 
@@ -95,3 +95,18 @@ def test_a_playbook_counts_on_the_minimum_that_an_earlier_step_sets(run, tmp_pat
     ]
     (tmp_path / "shrink.yaml").write_text(json.dumps({"name": "shrink", "description": "Shrink.", "steps": steps}))
     assert ("fewer replicas" in run("playbook run shrink.yaml -y", code).err) == bool(code)
+
+
+def test_health_names_an_interrupted_reassignment_until_it_is_resumed(run):
+    run("topic create late --replica-assignment 1:2,1:2")
+    with pytest.raises(Crash):
+        run("reassign execute --topic late --to-brokers 2,3 --batch 1 --throttle none -y", crash_after=2)
+    [cause] = unfinished_causes(run)
+    assert "has not begun 1 move" in cause["detail"]
+    run(cause["remedies"][0]["command"].removeprefix("logctl ") + " -y")
+    assert unfinished_causes(run) == []
+
+
+def unfinished_causes(run):
+    [cluster] = run("cluster health -o json", None).json["clusters"]
+    return [cause for cause in cluster["causes"] if cause["kind"] == "change-abandoned"]
