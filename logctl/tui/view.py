@@ -70,6 +70,8 @@ class ResourceView:
     framed: ClassVar[bool] = True
     """False where the body draws frames of its own."""
     has_charts: bool = False
+    leads_menu: ClassVar[bool] = False
+    """Whether the menu has the view's actions before those of the row's topic or group."""
     filter_refusal: ClassVar[str] = ""
     """Why the rows cannot be filtered; empty where they can."""
 

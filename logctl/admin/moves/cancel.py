@@ -104,7 +104,7 @@ def _order_warnings(chosen: list[HeldPartition]) -> tuple[str, ...]:
     return (
         "after a cancellation, the replicas that were to be removed come last in the replica list, which can change "
         f"the preferred leader of {first_names(place_text(one.place) for one in reordered)}; `logctl reassign "
-        f"rollback` reverts the whole reassignment and restores the replica order, and `logctl reassign execute "
+        f"rollback last` reverts the whole reassignment and restores the replica order, and `logctl reassign execute "
         f"--leaders` balances the leaders",
     )
 

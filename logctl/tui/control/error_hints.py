@@ -22,4 +22,5 @@ def hint_of(error: LogctlError) -> str:
     texts = [error.message, error.kafka_name, *(error.failures if isinstance(error, PartialFailure) else ())]
     if error.hint or not (resource := denied_resource(" ".join(texts))):
         return error.hint
-    return f"your Kafka user lacks a permission on the {resource}; `logctl acl explain` shows which ACL is needed"
+    command = "logctl acl explain --principal User:NAME"
+    return f"your Kafka user lacks a permission on the {resource}; an administrator finds the ACL with `{command}`"

@@ -76,7 +76,8 @@ class ActionMenu:
         """An action keeps its key, unless an earlier entry has that key. An action without a key gets a digit. A key
         that deletes in the view means the same in the menu, so the subject's action with that key comes last."""
         of_subjects, of_view = self._of_subjects(), [self._of_view(action) for action in self._view_actions]
-        entries, others = (of_view, of_subjects) if self._marks_lead else (of_subjects, of_view)
+        view_leads = self._marks_lead or self._view.leads_menu
+        entries, others = (of_view, of_subjects) if view_leads else (of_subjects, of_view)
         known = {word for entry in entries for word in (entry.action.name, entry.action.title)}
         entries += [entry for entry in others if known.isdisjoint(entry.action[:2])]
         own = {action.key: action.name for action in self._view_actions if action.key in _ENDING_KEYS}

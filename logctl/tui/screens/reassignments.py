@@ -57,6 +57,7 @@ THROTTLES: Final = PolledSource("replication throttles", 10.0, _throttles)
 class Reassignments(ResourceView):
     name = "reassignments"
     title = "Reassignments"
+    leads_menu = True
     actions = (
         opens("reassignments.partitions", "Partitions of the topic", "partitions", "enter", "topic"),
         changes("reassignments.cancel", "Cancel", ("reassign", "cancel"), names("partitions"), "ctrl+d"),
@@ -64,7 +65,14 @@ class Reassignments(ResourceView):
         changes("reassignments.new", "Move partitions", ("reassign", "move"), key="n", takes=NOTHING),
         changes("reassignments.execute", "Drain or balance", ("reassign", "execute"), key="b", takes=NOTHING),
         changes("reassignments.throttle", "Change the throttle", ("reassign", "throttle set"), key="L", takes=NOTHING),
-        changes("reassignments.rollback", "Roll back", ("reassign", "rollback"), key="B", takes=NOTHING),
+        changes(
+            "reassignments.rollback",
+            "Roll back",
+            ("reassign", "rollback"),
+            lambda items: {"reassignment": "last"},
+            "B",
+            NOTHING,
+        ),
         changes(
             "reassignments.unthrottle",
             "Remove throttles",

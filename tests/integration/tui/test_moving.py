@@ -63,6 +63,12 @@ def test_a_move_is_begun_watched_and_cancelled(nodes):
         dash.press("colon", "r", "a", "enter")
         dash.wait_for("0 of 1 partition, about")
         dash.wait_for("throttled to 100.0 KiB/s per broker")
+        dash.press("a")
+        assert "shift+l" in next(line for line in dash.wait_for("Roll back").splitlines() if "Change the thr" in line)
+        dash.press("B")
+        dash.wait_for("logctl reassign rollback last")
+        dash.press("escape")
+        dash.wait_until_gone("logctl reassign rollback last")
         dash.press("ctrl+d")
         dash.wait_for("logctl reassign cancel orders:0")
         dash.press("enter")
@@ -214,6 +220,8 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
         dash.press("y")
         assert "throttles of the reassignment are removed" in dash.wait_for("reassign cancel: done")
         moved = dash.app.jobs[0].plan_id
+        dash.burst("Q")
+        wait_until(lambda: dash.app.return_code == 0, "the end of the dashboard")
     undo = run_command("audit", "undo", moved, "--dry-run", "-b", nodes[1].address)
     assert "lower min.insync.replicas to 1 on topic lone" in undo.out
     run(nodes, "topic", "delete", "lone", "-y")
