@@ -16,7 +16,7 @@ from logctl.sandbox.demo.records import DemoTopic
 PRODUCE_OPTIONS: Final = ProduceOptions(timeout_s=10.0)
 _WAVES: Final = ((610_000, 0.14), (170_000, 0.09), (53_000, 0.05))
 """The period in milliseconds, and the share by which the rate rises and falls."""
-_BURST_FACTOR: Final = 4
+_BURST_FACTOR: Final = 8
 
 
 class TopicTraffic:
