@@ -54,6 +54,7 @@ def go(dash, view, row=""):
 
 def review(dash, effect):
     """Check the form's effect and command, and open the preview."""
+    dash.wait_for("Effect")  # the view behind the form may have the same words
     screen = dash.wait_for(effect)
     assert ("Effect" in screen, "$ logctl" in screen, " -b " in screen) == (True, True, False)
     dash.press("enter")

@@ -42,7 +42,7 @@ def test_each_connector_is_carried_over_or_named(tmp_path: Path) -> None:
             True,
         )
         text = preview("--topic", "connect-configs", "--topic", "connect-offsets")
-        assert f"`logctl connector set feed {REGISTRY}=URL`" in text
+        assert f"`logctl connector set feed {REGISTRY}=URL -b " in text
         assert not any(words in text for words in ("secret", "first add", "is not mirrored", "reset-offsets"))
 
         pair.source.produce("connect-configs", [NewRecord(b"target-state-unrelated", b'{"state":"PAUSED"}')])
