@@ -172,13 +172,14 @@ class PointRun:
         return point
 
     def _hidden_topics(self) -> list[str]:
-        """Return the topics of earlier points that the cluster refuses to describe. A list of all topics omits them
-        as it omits deleted topics, so they are asked for by name."""
+        """Return the topics of earlier points that the cluster refuses to describe, and the team's topics that this
+        user does not manage. The source omits them as it omits deleted topics, so they are asked for by name."""
         session, names = self._session, tuple(sorted(existing_topics(self._points).difference(self.source.names)))
         if not names:
             return []
         session.deadline.renew()
-        return sorted(observe_topics(session.cluster, SnapshotRequest(names), session.deadline).failures)
+        snapshot = observe_topics(session.cluster, SnapshotRequest(names), session.deadline)
+        return sorted({*snapshot.failures, *(name for name in snapshot.topics if name in TEAM_TOPICS)})
 
     def _warn_of_lost_topics(self, hidden: Collection[str]) -> None:
         source, command = self.source, partial(replace_command, self._session, self._arguments["store"])

@@ -136,6 +136,13 @@ def test_the_teams_topics_can_still_be_named(site, tmp_path):
     assert "_logctl_journal" in site.admin(f"backup create --store {tmp_path} --dry-run").out
 
 
+def test_the_owners_point_does_not_take_the_teams_topics_for_deleted(site, tmp_path):
+    site.admin(f"backup create --store {tmp_path}")
+    site.owner(f"backup create -C shop --store {tmp_path}")
+    plan = site.admin(f"backup restore --store {tmp_path} --exclude [a-z]* --dry-run", code=None)
+    assert "hold the state of services: _logctl_journal" in " ".join((plan.out + plan.err).split())
+
+
 def test_the_owner_compacts_a_topic_without_a_right_on_the_cluster(site, monkeypatch):
     monkeypatch.setattr(cleaner_settings, "_DEFAULT_BACKOFF_MS", 100)
     assert "triggered the compaction" in site.owner("compact trigger shop.prices -y -C shop").err
