@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
@@ -85,6 +85,18 @@ def plan_users(declared: Declared, snapshot: Snapshot, set_passwords: bool) -> K
     return part
 
 
+def _remedy_without_password(wanted: DeclaredUser, missing: Sequence[str], *, exists: bool) -> str:
+    """Return how a user gets the missing credentials without a declared password. A command sets one named mechanism,
+    and its default may differ from the declared mechanisms."""
+    options = [f" --mechanism {mechanism}" for mechanism in missing] if wanted.mechanisms else [""]
+    commands = [
+        f"`logctl user {'alter' if exists or number else 'create'} {wanted.name}{option}`"
+        for number, option in enumerate(options)
+    ]
+    removal = f", or remove {' and '.join(missing)} from `mechanisms`" if exists else ""
+    return f"run {' and '.join(commands)} first{removal}"
+
+
 def _compare_user(declared: Declared, part: KindPlan, item: Item, user: User | None, snapshot: Snapshot) -> None:
     wanted = item.wanted
     assert isinstance(wanted, DeclaredUser)
@@ -94,10 +106,9 @@ def _compare_user(declared: Declared, part: KindPlan, item: Item, user: User | N
         missing = users.default_mechanisms(snapshot)
     if missing and wanted.password is None:
         what = "does not exist" if user is None else f"has no {' and no '.join(missing)} credential"
-        verb = "create" if user is None else "alter"
         part.refused.append(
             f"{item.where}: user {wanted.name} {what}, and no password is declared: add `password: env:NAME` "
-            f"(or file:PATH), or run `logctl user {verb} {wanted.name}` first"
+            f"(or file:PATH), or {_remedy_without_password(wanted, missing, exists=user is not None)}"
         )
     elif missing:
         part.given.extend(_logins(wanted, missing, user, snapshot))

@@ -242,6 +242,18 @@ def test_a_user_cannot_be_made_without_a_password() -> None:
     assert not state("owner: a\nusers: [{name: x}]\n").plan(seen(logins={"x": ["SCRAM-SHA-512"]})).steps
 
 
+@pytest.mark.parametrize(
+    ("logins", "commands"),
+    [
+        ({"x": ["SCRAM-SHA-512"]}, "`logctl user alter x --mechanism SCRAM-SHA-256` first, or remove"),
+        ({}, "create x --mechanism SCRAM-SHA-256` and `logctl user alter x --mechanism SCRAM-SHA-512` first"),
+    ],
+)
+def test_the_remedy_for_a_missing_credential_names_the_mechanism(logins, commands) -> None:
+    with pytest.raises(OperationFailed, match=commands):
+        state("owner: a\nusers: [{name: x, mechanisms: [SCRAM-SHA-256, SCRAM-SHA-512]}]\n").plan(seen(logins=logins))
+
+
 def test_a_password_that_cannot_be_read_is_found_before_the_first_step() -> None:
     def unreadable(user: str, place: str) -> None:
         raise UsageError(f"{user}: nothing at {place}")
