@@ -459,7 +459,8 @@ def _in_other_scope(item: Item, other: str) -> UsageError:
     return UsageError(
         f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "
         f"but matches `scope.{item.kind}` of `owner: {other}`",
-        f"in the state file that contains `owner: {other}`, narrow `scope.{item.kind}` to exclude {item}, "
+        f"in the state file that contains `owner: {other}`, replace the patterns of `scope.{item.kind}` with patterns "
+        f"that match only that owner's resources, or remove `scope.{item.kind}`, which only --delete needs; "
         f"or move the declaration of {item} to that file",
     )
 
