@@ -34,6 +34,7 @@ class Claim(NamedTuple):
     parameters: str = ""
     group: str = ""
     heir: str = ""
+    dropped_by: str = ""
 
 
 class Applied(NamedTuple):
@@ -85,7 +86,7 @@ class Applied(NamedTuple):
         )
 
 
-_LOCATION: Final = ("tree", "path", "parameters", "group", "heir")
+_LOCATION: Final = ("tree", "path", "parameters", "group", "heir", "dropped_by")
 _VALUES: Final = mapping_of(text, nullable(text))
 _SHAPE: Final = object_of(
     {"name": text, "values": _VALUES},

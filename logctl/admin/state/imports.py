@@ -18,7 +18,7 @@ from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.restoring.unfinished import topics_with_interim_settings
-from logctl.admin.state.commits import read_commits
+from logctl.admin.state.commits import read_commits, with_forks_as_clones
 from logctl.admin.state.compared import Compared, declaring_drift
 from logctl.admin.state.drift_guard import read_last_applied
 from logctl.admin.state.drift_text import with_chosen_reverts
@@ -117,8 +117,10 @@ class ApplyFiles(NamedTuple):
             last = read_last_applied(session, self.on_drift, prunes=self.prune or bool(self.taken_over))
         if last:
             locations = FileLocations(self.paths, declared.files, self.parameters)
-            last = last._replace(checkout=read_checkout(locations), commits=read_commits(locations, last.entries))
+            locations = with_forks_as_clones(locations, declared, last.entries)
             ownership = Ownership(declared, last.entries, locations, self.taken_over)
+            checkout = read_checkout(locations, is_outside=bool(ownership.repository_claims))
+            last = last._replace(checkout=checkout, commits=read_commits(locations, declared, last.entries))
             asked = declared.removals._replace(overrules_others=self.on_drift == OnDrift.REVERT)
             declared = declared._replace(removals=ownership.removals(asked))
             state = state._replace(hidden_topics=_hidden_topics(session, declared))

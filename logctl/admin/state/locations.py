@@ -14,10 +14,11 @@ import socket
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.documents import files_of
-from logctl.admin.journal.applied import Claim
+from logctl.admin.journal.applied import Applied, Claim
+from logctl.admin.journal.shapes import prose
 from logctl.common.errors import UsageError
 
 REPOSITORY: Final = "git:"
@@ -28,12 +29,47 @@ def digest(value: object, length: int = 12) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True, default=str).encode()).hexdigest()[:length]
 
 
+class FolderName(NamedTuple):
+    """Identifies a folder of a repository, with a command's parameters, in every checkout."""
+
+    tree: str
+    path: str
+    parameters: str
+
+    @property
+    def record(self) -> str:
+        """The name of the folder's commit record (`commits.py`)."""
+        return f"commit/{digest(self)}"
+
+
+def folder_of(claim: Claim) -> FolderName:
+    return FolderName(claim.tree, claim.path.rpartition("/")[0] or ".", claim.parameters)
+
+
+def repository_name(folder: Path) -> str:
+    """Return the name of the folder's repository, such as 'shop/infra'."""
+    return "/".join(_origin_of(_tree_of(folder)[1] / ".git"))
+
+
+def repository_text(claim: Claim, entries: Mapping[str, Applied]) -> str:
+    """Return the words for the repository of the claim's file."""
+    record = entries.get(folder_of(claim).record)
+    name = record.values.get("repository") if record else None
+    return f"repository {prose(name)}" if name else "a repository of unknown name"
+
+
 class FileLocations:
-    """The files that one command reads. `paths` are the command's arguments. Stdin has no location."""
+    """The files that one command reads. `paths` are the command's arguments. Stdin has no location. `trees` replaces
+    the names of some trees."""
 
     def __init__(
-        self, paths: Sequence[str] = (), files: Sequence[str] = (), parameters: Mapping[str, Any] = {}
+        self,
+        paths: Sequence[str] = (),
+        files: Sequence[str] = (),
+        parameters: Mapping[str, Any] = {},
+        trees: Mapping[str, str] = {},
     ) -> None:
+        self._arguments, self._trees = (paths, files, parameters), trees
         named_folders = {os.path.normpath(path) for path in paths if os.path.isdir(path)}
         self._parameters = digest(parameters) if parameters else ""
         self._roots: dict[str, Path] = {}
@@ -49,6 +85,7 @@ class FileLocations:
             source = digest([parent if parent in named_folders else typed, parameters], 6)  # as in release 0.7.0
             folder, name = Path(os.path.realpath(parent)), os.path.basename(typed)
             tree, root = _tree_of(folder)
+            tree = trees.get(tree, tree)
             self._roots[tree] = root
             path = (folder / name).relative_to(root) if tree.startswith(REPOSITORY) else folder / name
             self._by_file[file] = Claim("", source, tree, path.as_posix(), self._parameters)
@@ -58,14 +95,16 @@ class FileLocations:
         self._sources = {claim.source for claim in self._by_file.values()} or {""}
         self._whole_folders = {folder for folder, names in self.folders.items() if names >= _state_files_in(folder)}
 
+    def with_trees(self, trees: Mapping[str, str]) -> FileLocations:
+        return FileLocations(*self._arguments, trees)
+
     def claim(self, owner: str, file: str) -> Claim:
         """Return the claim of an owner's declaration in one of the files."""
         return self._by_file.get(file, Claim(""))._replace(owner=owner)
 
-    def folder_name(self, folder: Path) -> tuple[str, str, str]:
-        """Return what identifies a folder of a repository, with the command's parameters, in every checkout."""
+    def folder_name(self, folder: Path) -> FolderName:
         tree, root = _tree_of(folder)
-        return tree, folder.relative_to(root).as_posix(), self._parameters
+        return FolderName(self._trees.get(tree, tree), folder.relative_to(root).as_posix(), self._parameters)
 
     def local_file(self, claim: Claim) -> Path | None:
         """Return where the claim's file would be here; None for a file of another tree or with other parameters."""

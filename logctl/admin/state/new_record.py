@@ -41,6 +41,8 @@ def new_record(
             entries.append(entry._replace(at=""))
     forgotten = (removed | gone) & last.entries.keys()
     entries = [entry for entry in entries if entry.name not in gone]
-    if (entries or forgotten) and not last.checkout.differs:
-        entries += last.commits.records
+    if last.commits.missing or not last.checkout.differs:  # whoever confirms outdated files is not asked again
+        entries += [
+            record for record in last.commits.records if entries or forgotten or record.name not in last.entries
+        ]
     return entries, sorted(forgotten)

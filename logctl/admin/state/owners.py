@@ -17,6 +17,14 @@ A declaration replaces its owner's earlier claim, and the claims of files and ow
 other resources to a file that was not read, their claims get this group as their *heir*, and each plan names them until
 that file is applied again. A plan also names the resources that another group applied from the paths that the command
 reads. Neither are removed without --take-over.
+
+A dropped resource stays while another owner's claim holds, and the plan says so. If that claim's file is in no
+repository, the file is often a discarded export. The claim then gets this group as `dropped_by`, and each plan names
+the resource until that file is applied again.
+
+A file is *outside* if it is in no repository, and declares a resource that the same owner has applied from a
+repository's default branch. Its apply is a hotfix: the repository keeps its claims, and is the heir of the file's other
+claims.
 """
 
 from __future__ import annotations
@@ -35,7 +43,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.state.entries import DeclaredUser
 from logctl.admin.state.files import Declared, Item, items_if_valid, resource_of
 from logctl.admin.state.foreign_topics import STRIMZI
-from logctl.admin.state.locations import FileLocations, digest
+from logctl.admin.state.locations import REPOSITORY, FileLocations, digest, folder_of, repository_text
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.unmerged import is_unmerged_removal
 from logctl.common.errors import UsageError
@@ -50,6 +58,10 @@ def name_of(item: Item) -> str:
 def _group_of(claim: Claim) -> str:
     """Return the claim's group. Release 0.7.0 stored none, and has no name for stdin."""
     return claim.group or (claim.source and f"{claim.source}/{claim.owner}")
+
+
+def _resources_text(names: Collection[str]) -> str:
+    return join_names(sorted(prose(name.replace("/", " ", 1)) for name in names))
 
 
 class Rivals(NamedTuple):
@@ -89,6 +101,28 @@ class Ownership:
         self._groups = groups | {self._group}
         self._adopted = self._claims_named(taken_over)
         self._renewed |= self._adopted
+
+    @cached_property
+    def repository_claims(self) -> dict[tuple[str, str], Claim]:
+        """The claims of repositories on the resources that an outside file declares, by resource and owner."""
+        return {
+            (name, claim.owner): claim
+            for name, own, claim in self._replaced_claims()
+            if not own.tree.startswith(REPOSITORY) and folder_of(claim).record in self._entries
+        }
+
+    def claims_of_other_repositories(self) -> list[Claim]:
+        """Return the claims that the same owners have on the declared resources from other repositories."""
+        return [claim for _, _, claim in self._replaced_claims() if self._locations.is_in_other_repository(claim)]
+
+    def _replaced_claims(self) -> Iterator[tuple[str, Claim, Claim]]:
+        """Yield each declared resource that the same owner last applied from another file, with the claim of these
+        files and the claim of the other file."""
+        for name, items in self._items.items():
+            for claim in self._claims.get(name, ()):
+                if claim not in self._renewed and self._entries[name].declared:
+                    for item in (item for item in items if item.owner == claim.owner):
+                        yield name, self._locations.claim(item.owner, item.entry.file), claim
 
     @property
     def was_applied(self) -> bool:
@@ -263,23 +297,55 @@ class Ownership:
             for claim in self._claims.get(name, ())
             if claim not in self._renewed and claim not in self._remaining_claims(name) and self._entries[name].declared
         }
-        return {claim for claim in replaced if claim.source}
+        return {claim for claim in replaced if claim.source} - {*self.repository_claims.values()}
 
     def doubts(self) -> Iterator[str]:
         """Yield a warning for each unread file whose resources these files may have left behind."""
-        by_file: dict[tuple[str, str], list[str]] = {}
+        by_file: dict[tuple[str, str, str], list[str]] = {}
         for claim, names in self._names.items():
             if claim not in self._renewed and self._may_be_superseded(claim):
-                rest = by_file.setdefault((claim.owner, claim.path), [])
+                rest = by_file.setdefault((claim.owner, claim.path, self._file_text(claim)), [])
                 rest += (name for name in names if name not in self._items and self._is_in_doubt(name))
-        for (owner, path), names in sorted(by_file.items()):
+        for (owner, path, file), names in sorted(by_file.items()):
             if names:
-                resources = join_names(sorted(prose(name.replace("/", " ", 1)) for name in names))
                 yield (
                     f"owner {prose(owner)} applied {counted(len(names), 'resource')} that these files do not declare, "
-                    f"from {prose(path) or 'another file'}: {resources}; if that file is no longer in use, add "
+                    f"from {file}: {_resources_text(names)}; if that file is no longer in use, add "
                     f"--take-over {quote(prose(path or owner))} once, and --prune to remove the resources"
                 )
+        yield from self._held_warnings({name for names in by_file.values() for name in names})
+
+    def _held_warnings(self, named: Collection[str]) -> Iterator[str]:
+        """Yield a warning for each owner whose claims hold resources that these files have dropped. `named`: the
+        resources that other warnings name."""
+        held: dict[tuple[str, str], list[str]] = {}
+        for name in (name for name in self._claims if name not in self._items and name not in named):
+            for claim in self._remaining_claims(name):
+                if claim.dropped_by in self._groups or self._has_dropped(name):
+                    held.setdefault((claim.owner, self._file_text(claim)), []).append(name)
+        for (owner, file), names in sorted(held.items()):
+            stays = f"these files no longer declare {_resources_text(names)}, which {'stay' if names[1:] else 'stays'}"
+            sentence = f"{stays} because of the declaration by owner {prose(owner)} in {file}"
+            if owner not in self._owners:
+                sentence += (
+                    f"; if no file of that owner is in use, add --take-over {quote(prose(owner))} once, and --prune to "
+                    f"remove {'them' if names[1:] else 'it'}"
+                )
+                if others := self._only_of(owner).difference(names):
+                    sentence += f" together with {counted(len(others), 'other resource')} of that owner"
+            yield sentence
+
+    def _has_dropped(self, name: str) -> bool:
+        return any(self._is_dropped(name, claim) for claim in self._claims.get(name, ()))
+
+    def _only_of(self, owner: str) -> set[str]:
+        """Return the undeclared resources on which only this owner's claim holds."""
+        names = {name for claim, names in self._names.items() if claim.owner == owner for name in names}
+        return {name for name in names - self._items.keys() if len(self._remaining_claims(name)) == 1}
+
+    def _file_text(self, claim: Claim) -> str:
+        path, is_elsewhere = prose(claim.path) or "another file", self._locations.is_in_other_repository(claim)
+        return f"{path} of {repository_text(claim, self._entries)}" if is_elsewhere else path
 
     def _is_in_doubt(self, name: str) -> bool:
         is_removed = is_unmerged_removal(self._entries[name])
@@ -308,14 +374,23 @@ class Ownership:
             if (items := self._items.get(name)) and name not in changed:  # its restore is unfinished, or it is skipped
                 yield entry
             elif items:
-                own = [self._locations.claim(item.owner, item.entry.file)._replace(group=self._group) for item in items]
-                yield self._with_first_claim(entry, own, claims, items[0])
+                yield self._with_first_claim(entry, [self._own_claim(name, item) for item in items], claims, items[0])
             elif claim := self._left_behind.get(name):
                 dropped = sorted({*entry.declared, *entry.dropped} - {EXISTENCE})
                 yield entry._replace(declared=[], dropped=dropped, description="").with_claims([self._kept(claim)])
             else:
+                claims = [*map(self._with_dropped_by, claims)] if self._has_dropped(name) else claims
                 foreign = [claim for claim in claims if claim.owner not in self._owners]
                 yield entry.with_claims(foreign if foreign and is_given_up(name) else claims)
+
+    def _own_claim(self, name: str, item: Item) -> Claim:
+        """Return the claim of the item's owner after the apply."""
+        heir = next((claim.group for claim in self.repository_claims.values()), "")
+        claim = self._locations.claim(item.owner, item.entry.file)._replace(group=self._group, heir=heir)
+        return self.repository_claims.get((name, item.owner), claim)
+
+    def _with_dropped_by(self, claim: Claim) -> Claim:
+        return claim if claim.tree.startswith(REPOSITORY) else claim._replace(dropped_by=self._group)
 
     def _with_first_claim(self, entry: Applied, own: list[Claim], others: list[Claim], item: Item) -> Applied:
         """The first claim names the owner. An ACL's owners keep their order, so that a repetition stores nothing."""
@@ -333,4 +408,4 @@ class Ownership:
         if claim in self._adopted or not self._locations.is_read(claim):
             owner = claim.owner if claim.owner in self._owners else self._declared.owners[0].name
             claim = self._locations.claim(owner, self._declared.files[0] if self._declared.files else "")
-        return claim._replace(group=self._group, heir="")
+        return claim._replace(group=self._group, heir="", dropped_by="")

@@ -36,7 +36,14 @@ from logctl.admin.state.files import SECTIONS, Declared, resource_of
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
 from logctl.admin.state.new_record import new_record
 from logctl.admin.state.owners import Ownership
-from logctl.admin.state.remarks import MATCHES, first_apply_warnings, of_outdated_checkout, rival_warnings, with_remarks
+from logctl.admin.state.remarks import (
+    MATCHES,
+    first_apply_warnings,
+    of_outdated_checkout,
+    repository_warnings,
+    rival_warnings,
+    with_remarks,
+)
 from logctl.admin.state.replication import FactorChanges
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
@@ -155,6 +162,7 @@ class ApplyState(NamedTuple):
             declared={resource_of(item.kind, str(item.wanted)) for item in self.declared.items},
             adopted_topics=self._adopted_topics(snapshot, last),
             consequences=(
+                *repository_warnings(self.ownership, last, has_steps=bool(plan.steps)),
                 *first_apply_warnings(edits, last, self.on_drift),
                 *rival_warnings((*edits, *drift), last),
                 *map(kept_warning, unlisted),

@@ -10,14 +10,18 @@ from logctl.admin.changes.drift import Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.journal.applied import applied_name
+from logctl.admin.journal.shapes import prose
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.state.files import Declared
 from logctl.admin.state.foreign_topics import skipped_user_losses
 from logctl.admin.state.kind_plan import KindPlan
+from logctl.admin.state.locations import repository_text
+from logctl.admin.state.owners import Ownership
 from logctl.admin.state.three_way import LastApplied
 from logctl.admin.state.topic_plans import declared_topics
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import Declined
+from logctl.common.system.shell_words import quote
 
 if TYPE_CHECKING:
     from logctl.admin.state.plan import ApplyState
@@ -97,6 +101,27 @@ def rival_warnings(differences: Iterable[Difference], last: LastApplied) -> Iter
                 resource=resource._asdict(),
                 owners=list(rivals.owners),
             )
+
+
+def repository_warnings(ownership: Ownership, last: LastApplied, *, has_steps: bool) -> Iterator[Consequence]:
+    """Yield the warnings about declared resources that the same owner last applied from elsewhere."""
+    if claims := {*ownership.repository_claims.values()}:
+        repositories = join_names(sorted({repository_text(claim, last.entries) for claim in claims}))
+        options = " ".join(sorted({f"--take-over {quote(prose(claim.path))}" for claim in claims}))
+        yield warning(
+            "outside-repository",
+            f"these files are outside {repositories}, which declares their resources, so an apply from there takes "
+            "their changes for drift",
+            f"make the same changes in the repository; if the repository is no longer in use, add {options} once",
+        )
+    others = ownership.claims_of_other_repositories() if has_steps else ()
+    for owner, repository in sorted({(claim.owner, repository_text(claim, last.entries)) for claim in others}):
+        yield warning(
+            "other-repository",
+            f"owner {prose(owner)} last applied resources of these files from {repository}, so the plan may take back "
+            "changes that were made there",
+            "check that these files have those changes",
+        )._replace(urgency=Urgency.FIRST)
 
 
 def of_outdated_checkout(files: StateFiles, last: LastApplied) -> StateFiles:

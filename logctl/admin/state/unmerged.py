@@ -9,6 +9,9 @@ An apply whose files are not known to differ takes a marked value for drift, unl
 the default branch has since had the files that made the mark. Agreement or a revert clears the mark. Marks also bind an
 apply from a colleague's edited working copy, for the fields that the colleague has not changed. Any other apply whose
 files differ ignores all marks, so a job that deploys another branch or rendered files sees only edits.
+
+Files outside the repository that declares their resources count as an edited working copy (`owners.py`). Where git has
+no default branch, or cannot relate a detached HEAD to that branch, the files are not known to differ.
 """
 
 from __future__ import annotations
@@ -35,6 +38,8 @@ _STATE_FILE: Final = re.compile(r".+\.(ya?ml|json)", re.IGNORECASE)
 _LINK_MODE: Final = "120000"
 _PATIENCE_S: Final = 10.0
 _VERSIONS_MAX: Final = 8
+_OUTSIDE: Final = ("outside",)
+"""The versions of files that are in no repository."""
 
 
 class Checkout(NamedTuple):
@@ -100,12 +105,15 @@ def _with_marks(entry: Applied, marks: Values) -> Applied:
     )
 
 
-def read_checkout(locations: FileLocations) -> Checkout:
-    """Ask git about the files. Without git or a default branch, the files are not known to differ."""
+def read_checkout(locations: FileLocations, *, is_outside: bool = False) -> Checkout:
+    """Ask git about the files. Without git or a default branch, the files are not known to differ. `is_outside`: a file
+    is outside the repository that declares its resources."""
+    if is_outside:
+        return Checkout(_operator(), _OUTSIDE, is_edited=True)
     branches: dict[Path, str] = {}
     versions: tuple[str, ...] = ()
     for folder in locations.repository_folders:
-        if commit := default_commit(folder):
+        if commit := _default_commit(folder):
             branches[folder] = commit
             versions = versions or _differing_versions(folder, commit, locations)
     changes = (git_output(folder, "diff", "--name-only", "HEAD", "--", ".") for folder in branches)
@@ -119,10 +127,42 @@ def _operator() -> str:
     return digest([author_name()])
 
 
-def default_commit(folder: Path) -> str:
+def _default_commit(folder: Path) -> str:
+    """Return the commit with which the files are compared; else ''. A detached HEAD that shares no known history with
+    the default branch is probably an earlier commit of that branch, in a shallow clone."""
+    commit = _default_branch_commit(folder)
+    is_unrelated = commit and not _merge_base(folder, commit) and not git_output(folder, "symbolic-ref", "-q", "HEAD")
+    return "" if is_unrelated else commit
+
+
+def _default_branch_commit(folder: Path) -> str:
+    """Return the commit of the first default branch that exists. After master is renamed to main, a fetch leaves
+    origin/HEAD at master, so main counts if it contains master."""
     lines = git_output(folder, "for-each-ref", "--format=%(refname) %(objectname)", *_DEFAULT_BRANCHES) or ""
     commits = dict(line.split() for line in lines.splitlines())
-    return next((commits[name] for name in _DEFAULT_BRANCHES if name in commits), "")
+    head, main, master = (commits.get(name, "") for name in _DEFAULT_BRANCHES)
+    is_renamed = main and master and head == master and is_ancestor(folder, master, main)
+    return main if is_renamed else head or main or master
+
+
+def base_commit(folder: Path) -> str:
+    """Return the newest commit that the checkout shares with the default branch; HEAD if git finds none; else ''."""
+    commit = _default_branch_commit(folder)
+    return (commit and _merge_base(folder, commit)) or (
+        git_output(folder, "rev-parse", "--verify", "HEAD") or ""
+    ).strip()
+
+
+def _merge_base(folder: Path, commit: str) -> str:
+    return (git_output(folder, "merge-base", "HEAD", commit) or "").strip()
+
+
+def is_ancestor(folder: Path, earlier: str, later: str) -> bool:
+    return git_output(folder, "merge-base", "--is-ancestor", earlier, later) is not None
+
+
+def commit_time_s(folder: Path, commit: str) -> int:
+    return int((git_output(folder, "show", "-s", "--no-show-signature", "--format=%ct", commit) or "").strip() or 0)
 
 
 def _differing_versions(folder: Path, commit: str, locations: FileLocations) -> tuple[str, ...]:
@@ -134,7 +174,7 @@ def _differing_versions(folder: Path, commit: str, locations: FileLocations) -> 
     differences = partial(_differences, folder, contents, is_whole=locations.reads_whole(folder))
     if not (differing := differences(commit)):
         return ()
-    base = (git_output(folder, "merge-base", "HEAD", commit) or commit).strip()
+    base = _merge_base(folder, commit) or commit
     if base != commit and not (differing := differences(base)):
         return ()
     return commit, *(contents[name] for name in differing[:_VERSIONS_MAX] if name in contents)

@@ -7,7 +7,7 @@ from unit.admin.state.test_state_plans import seen
 
 from logctl.admin.acls.rules import Rule
 from logctl.admin.journal.applied import applied_from
-from logctl.admin.state.commits import read_commits
+from logctl.admin.state.commits import read_commits, with_forks_as_clones
 from logctl.admin.state.files import load_state
 from logctl.admin.state.locations import FileLocations
 from logctl.admin.state.owners import Ownership
@@ -20,12 +20,12 @@ def planned(
     paths, snapshot, entries, *, deletes=False, prunes=False, parameters=None, take_over=(), operator=None, **options
 ):
     declared = load_state(paths, deletes=deletes, prunes=prunes, parameters=parameters)
-    locations = FileLocations(paths, declared.files, parameters or {})
+    locations = with_forks_as_clones(FileLocations(paths, declared.files, parameters or {}), declared, entries)
     ownership, last = Ownership(declared, entries, locations, take_over), LastApplied(entries)
     last = last._replace(keeps_unrecorded=options.pop("keeps_unrecorded", False))
     if operator:
-        checkout = read_checkout(locations)._replace(operator=operator)
-        last = last._replace(checkout=checkout, commits=read_commits(locations, entries))
+        checkout = read_checkout(locations, is_outside=bool(ownership.repository_claims))._replace(operator=operator)
+        last = last._replace(checkout=checkout, commits=read_commits(locations, declared, entries))
     declared = declared._replace(removals=ownership.removals(declared.removals))
     return ApplyState(declared, last_applied=last, ownership=ownership, **options).plan(snapshot)
 

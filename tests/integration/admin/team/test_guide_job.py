@@ -235,6 +235,15 @@ def test_the_workflow_plans_prunes_and_saves_and_never_applies_old_files(team, t
     assert len(team.admin("record consume shop.later").out.split()) == 300
 
 
+def test_the_workflow_keeps_a_hotfix_from_a_copy_of_its_file(team, tmp_path):
+    repository, text = Repository(team, tmp_path), "owner: copy\ntopics: [{name: shop.c, configs: {retention.ms: 3d}}]"
+    repository.push(commit := repository.commit(text))
+    (copy := tmp_path / "copy.yaml").write_text(text.replace("3d", "20d"))
+    assert "outside repository" in " ".join(team.admin(f"state apply {copy} -y").err.split())
+    repository.push(commit)
+    assert team.retention_ms("shop.c") == 20 * DAY_MS
+
+
 def test_a_comment_holds_refusals_long_plans_and_any_name(team, tmp_path):
     repository = Repository(team, tmp_path)
     repository.commit("owner: text\n")

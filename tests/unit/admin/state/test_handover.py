@@ -65,3 +65,17 @@ def test_the_hint_says_what_alter_configs_on_the_cluster_allows(tmp_path, monkey
     session, error = SimpleNamespace(cluster=cluster, deadline=SimpleNamespace(renew=lambda: None)), AccessDenied("no")
     plan_rights.name_missing_rights(error, session, load_state([str(path)]))
     assert "every broker's settings" in error.hint
+
+
+def test_each_plan_names_a_dropped_topic_that_an_export_holds(tmp_path):
+    site, file = StateSite(), write(tmp_path / "kafka/a.json", "shop", ["t", "a", "b"])
+    site.apply(file)
+    site.apply(write(tmp_path / "export.json", "exported", ["t", "other"]))
+    write(file, "shop", ["a", "b"])
+    for _ in range(2):
+        plan = site.apply(file, prunes=True)
+        [warning] = plan.warnings
+        assert all(words in warning for words in ("topic t", "--take-over exported", "1 other resource"))
+        assert "already matches" not in plan.notes[0]
+    assert not site.apply(file, prunes=True, take_over=["exported"]).warnings
+    assert sorted(site.deleted) == ["other", "t"]
