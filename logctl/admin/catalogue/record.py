@@ -215,7 +215,7 @@ def copy(
         bool, Argument("Leave out the records that earlier copies on this machine have brought to the same topic.")
     ] = False,
     skip_superseded: Annotated[
-        bool, Argument("With --to-origin, send only the newest of several dead letters of one original record.")
+        bool, Argument("With --to-origin, send only the correction, or else the newest dead letter, of each original.")
     ] = False,
     rate: Annotated[float | None, Argument("Records to copy per second. Default: unlimited.")] = None,
     timestamps: Annotated[

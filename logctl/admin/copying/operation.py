@@ -303,14 +303,14 @@ class CopyRecords(NamedTuple):
             return
         places = join_names([f"{letter.partition}:{letter.offset}" for letter in letters], 5)
         finding = (
-            f"a newer dead letter of the same original, such as a correction, supersedes "
+            f"a correction or a newer dead letter of the same original supersedes "
             f"{counted(len(letters), 'record')} (at {places})"
         )
         if self.skips_superseded:
             yield f"{finding}, which this copy leaves out"
         else:
             command = copy_command(session, self.given, skip_superseded=True, max_messages=None)
-            yield f"{finding}, which the origin would get too; to send only the newest of each, run `{command}`"
+            yield f"{finding}, which the origin would get too; to send only one of each, run `{command}`"
 
     def _repeat_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
         if not (count := selection.repeats.total()):

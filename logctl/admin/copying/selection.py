@@ -27,6 +27,9 @@ if TYPE_CHECKING:
 
 _MOST_ORIGINS: Final = 1000
 
+_NEARBY_OFFSETS: Final = 10_000
+"""So far outside its range, a redrive looks for other dead letters of the same originals."""
+
 
 class CopySelection:
     """`spans`: partition, first offset and end. After `scan`, `count` has the selected records, `origins` the dead
@@ -42,7 +45,8 @@ class CopySelection:
         self.misses = Counter[int]()
         self.repeats = Counter[str]()
         """The selected records that earlier copies have brought, by the id of the plan."""
-        self.missing, self.superseded = MissingParts(), SupersededLetters()
+        self.missing = MissingParts()
+        self._superseded: list[DeadLetter] = []
         self.missing_origins: list[str] = []
         """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
         self._absent: list[str] = []
@@ -57,6 +61,7 @@ class CopySelection:
         if options.start.kind is PositionKind.OFFSET:
             asked = dict.fromkeys(found, options.start.value)
         self.spans: list[list[int]] = []
+        self._stable = stable
         deleted, blocked = [], []
         for place, (start, stop) in sorted(found.items()):
             first = max(committed.get(place, start), held[place].first)
@@ -98,6 +103,7 @@ class CopySelection:
         self.count, read = 0, 0
         reached = {number: first for number, first, _ in self.spans}
         missed_before_reached = Counter[int]()
+        letters = self._nearby_letters() if finds_origins else SupersededLetters()
         with self._source.front_end.progress() as show:
             for number, records in batch_records(committed_reader(self._source, self.topic, self.spans)):
                 read += len(records)
@@ -116,9 +122,9 @@ class CopySelection:
                     self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
                 if finds_origins:
                     self._count_origins(number, kept)
-                    for record in records if left_out else ():
-                        if record.offset in left_out:
-                            self.superseded.add(number, record, is_selected=False)
+                    sent = {record.offset for record in kept}
+                    for record in records:
+                        letters.add(number, record, is_selected=record.offset in sent)
                 # The spans include the unexamined records, so that the copy counts them.
                 taken = {record.offset for record in kept} | {offset for offset, _ in passed_doubts} | {*passed_repeats}
                 if taken:
@@ -130,13 +136,26 @@ class CopySelection:
                     self.spans = [[partition, first, reached[partition]] for partition, first, _ in self.spans]
                     self.misses = missed_before_reached
                     break
+        self._superseded = letters.selected()
         self._source.deadline.renew()
+
+    def _nearby_letters(self) -> SupersededLetters:
+        """Return the dead letters before and behind the spans, which the copy does not send."""
+        letters, before, behind = SupersededLetters(), [], []
+        for number, first, end in self.spans:
+            held = self._stable[self.topic, number]
+            before.append((number, max(held.first, first - _NEARBY_OFFSETS), first))
+            behind.append((number, end, min(held.end, end + _NEARBY_OFFSETS)))
+        for spans in (before, behind):
+            for number, records in batch_records(committed_reader(self._source, self.topic, spans)):
+                for record in records:
+                    letters.add(number, record, is_selected=False)
+        return letters
 
     def _count_origins(self, partition: int, records: Iterable[Record]) -> None:
         """Count the dead letters by their origins. Raises Declined for very many origins."""
         for record in records:
             self.missing.add(record)
-            self.superseded.add(partition, record, is_selected=True)
             origin = origin_of(record)
             counts, name = (self.unrouted, origin) if isinstance(origin, str) else (self.origins, origin.topic)
             counts[name] += 1
@@ -165,7 +184,7 @@ class CopySelection:
         return [[letter.partition, letter.offset] for letter in letters]
 
     def superseded_letters(self) -> list[DeadLetter]:
-        return [letter for letter in self.superseded.selected if letter.origin in self.origins]
+        return [letter for letter in self._superseded if letter.origin in self.origins]
 
     def unrouted_hint(self, session: Session) -> str:
         """Return what to do if no dead letter can go back. `session` is that of the origins' cluster."""

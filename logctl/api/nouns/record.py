@@ -111,7 +111,8 @@ class RecordCommands(Commands):
             value_format: The format in which the filters read values.
             skip_unreadable: Leave out and count the records that the filters cannot examine, instead of stopping.
             skip_copied: Leave out the records that earlier copies on this machine have brought to the same topic.
-            skip_superseded: With --to-origin, send only the newest of several dead letters of one original record.
+            skip_superseded: With --to-origin, send only the correction, or else the newest dead letter, of each
+                original.
             rate: Records to copy per second. Default: unlimited.
             timestamps: Timestamps of the copies. Default: keep, but now with --origin-headers.
             partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: the hash that

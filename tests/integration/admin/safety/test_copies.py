@@ -255,7 +255,7 @@ def test_a_redrive_can_leave_out_the_dead_letters_that_a_correction_supersedes(l
     preview = logctl("record copy @ --to-origin --group @ --skip-copied --dry-run")
     assert "supersedes 1 record (at 0:0)" in preview.err
     assert "has no offsets in topic" in preview.out
-    logctl(re.search(r"newest of each, run `logctl (.*?)`", preview.err)[1] + " -y")
+    logctl(re.search(r"one of each, run `logctl (.*?)`", preview.err)[1] + " -y")
     assert (copied(), logctl.offsets()) == ([5, 10], {0: 3, 1: 0})
     logctl(f"{COPY} --skip-superseded -y", 2)
 
@@ -269,3 +269,23 @@ def test_a_key_rules_out_the_undecodable_records_of_other_keys(logctl, fill):
 def test_a_load_that_stops_says_how_to_continue(logctl, tmp_path):
     (path := tmp_path / "lines.json").write_text('{"value": "a"}\n{broken\n')
     assert "would write those records twice" in logctl(f"record produce @ {path} --json", 4).err
+
+
+@pytest.mark.parametrize(
+    ("values", "options", "sent"),
+    [
+        ("1@7 1@9 2@7 2@9", "--from 1", [2]),
+        ("1@7 1@9 2@7", "--from 1", [2]),
+        ("1@7 1@9", "", [1, 1]),
+        ("1@7 2@7 2@9", "--from 2", [2]),
+        ("1@7 2@7", "--grep 1", []),
+    ],
+)
+def test_a_correction_supersedes_every_failure_of_its_original(logctl, fill, copied, values, options, sent):
+    """Each word is a dead letter's value, and its offset in the origin."""
+    timestamp, origin = now_ms(), {"topic": f"{logctl.topic}-out", "partition": "0"}
+    for value, offset in (word.split("@") for word in values.split()):
+        headers = [(f"__connect.errors.{name}", text.encode()) for name, text in {**origin, "offset": offset}.items()]
+        fill([Stored(0, b"key", value.encode(), headers, timestamp)])
+    logctl(f"record copy @ --to-origin {options} --skip-superseded -y")
+    assert copied() == sent
