@@ -8,7 +8,9 @@ from functools import cached_property
 from typing import Any, Final, NamedTuple, TypeVar
 
 from logctl.admin.listings.wording import join_names
+from logctl.admin.records.placement_rule import ChangedKey
 from logctl.admin.records.schemas import RecordSchemas, UnusableSchema, in_avro_json
+from logctl.admin.records.text import SchemaMisfit
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import exact_json
 from logctl.common.files.json_text import has_too_many_values
@@ -188,15 +190,27 @@ class PartEncoder:
             reason = f"the {self._part} is empty, but encoding with a schema needs JSON"
             raise UsageError(reason, hint, where=f"line {number}")
         try:
-            return encoder.encoded(record, self._part, getattr(data, "message", ""))
+            return self._marked(encoder.encoded(record, self._part, getattr(data, "message", "")), schema_id)
         except ValueError as error:
             if schema_id is not None and (earlier := self._in_earlier_version(record, number)) is not None:
-                return earlier
+                return self._marked(earlier, schema_id)
             flag = "--encode" if self._part == "value" else "--encode-key"
             hint = f"if the line's schema id comes from another registry, give {flag} to use the topic's schema"
             if self.chosen:
                 hint = _MASKED_HINT if b'"***"' in data else encoder.message_hint(self._part, data)
-            raise UsageError(encoder.misfit(self._part, error), hint, where=f"line {number}") from None
+            raise SchemaMisfit(encoder.misfit(self._part, error), hint, where=f"line {number}") from None
+
+    def _marked(self, record: NewRecord, exported_id: int | None) -> NewRecord:
+        """Return the record with a `ChangedKey` if its key begins with another schema id than in the export, and so has
+        another hash."""
+        if self._part != "key" or exported_id is None or not record.key or id_header(record.headers, "key"):
+            return record
+        former_prefix = b"\0" + (exported_id % (1 << 32)).to_bytes(4)
+        if record.key[0] or record.key.startswith(former_prefix):
+            return record
+        key = ChangedKey(record.key)
+        key.former = former_prefix + record.key[_PREFIX_BYTES:]
+        return record._replace(key=key)
 
     def _in_earlier_version(self, record: NewRecord, number: int) -> NewRecord | None:
         """Return the record in the newest earlier version of the subject that it fits; None if it fits none."""

@@ -27,6 +27,12 @@ KeySample = Collection[tuple[bytes, int]]
 """Keys, each with a partition that holds the key."""
 
 
+class ChangedKey(bytes):
+    """A loaded key that has got another schema id. `former`: its bytes with the id of the export."""
+
+    former = b""
+
+
 class PartitionerChoice(NamedTuple):
     """`named`: by --partitioner, which also replaces partition numbers. `configured`: by the property `partitioner`."""
 

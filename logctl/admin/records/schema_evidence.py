@@ -9,10 +9,11 @@ from logctl.admin.records.key_placement import newest_records
 from logctl.admin.records.registry_look_up import look_up
 from logctl.client.deadline import Deadline
 from logctl.schemas.codecs.id_headers import may_have_schema_id
+from logctl.wire.records import Record
 
 _LOOK_UP_S: Final = 0.5
-_OFFSETS: Final = 3
-"""The last offset of a partition may be a transaction marker or a tombstone."""
+_OFFSETS: Final = 10
+"""The last offsets of a partition may hold transaction markers, tombstones or earlier mistakes."""
 _NUMBER_BYTES: Final = 8
 
 
@@ -22,11 +23,9 @@ def missing_id_warning(session: Session, topic: str) -> str:
     sample = newest_records(session.cluster, topic, deadline, _OFFSETS)
     valued = [record for _, record in sample or () if record.value is not None]
     if valued:
-        newest = max(valued, key=lambda record: (record.timestamp, record.offset))
-        value = newest.value or b""
-        if not may_have_schema_id(b"" if len(value) == _NUMBER_BYTES else value, newest.headers):
+        if not any(map(_has_id, valued)):
             return ""
-        evidence = f"the newest value of topic {topic} has a schema id"
+        evidence = f"recent values of topic {topic} have a schema id"
     elif sample is not None and _has_subject(session, f"{topic}-value"):
         evidence = f"the schema registry has the subject {topic}-value"
     else:
@@ -35,6 +34,11 @@ def missing_id_warning(session: Session, topic: str) -> str:
         f"{evidence}, but the input is written without a schema id, so consumers that use the schema registry will "
         "fail on these records; to encode JSON with the topic's schema, give --encode"
     )
+
+
+def _has_id(record: Record) -> bool:
+    value = record.value or b""
+    return may_have_schema_id(b"" if len(value) == _NUMBER_BYTES else value, record.headers)
 
 
 def _has_subject(session: Session, subject: str) -> bool:

@@ -55,6 +55,10 @@ class DecodedJson(bytes):
         return found
 
 
+class SchemaMisfit(UsageError):
+    """The key or the value of an input line does not fit its schema."""
+
+
 class MaskedPayload(bytes):
     """The text that masks left of a key or value that has a schema. `reversible` returns the text for an encoder."""
 

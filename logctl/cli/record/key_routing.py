@@ -21,6 +21,7 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.records import key_placement
 from logctl.admin.records.key_placement import NAMED_MAX
 from logctl.admin.records.placement_rule import (
+    ChangedKey,
     KeyLayout,
     KeySample,
     PartitionerChoice,
@@ -80,7 +81,7 @@ class KeyRouter:
         self._keeps_partitions: bool | None = None
         """None until the lines that carry partitions have been sampled."""
         self._has_partitioner = False
-        self._has_seen_key = False
+        self._has_seen_key = self._has_changed_keys = False
         self._moved = 0
         self._first_partitions: dict[int, int] = {}
         """Python's hash of a key -> the partition in the key's first line."""
@@ -161,10 +162,11 @@ class KeyRouter:
         carrying = [(record, number) for record, _, number in sample if number is not None]
         if not carrying:
             return
-        keys = {(record.key, number) for record, number in carrying if record.key is not None}
+        keys = {(getattr(one.key, "former", one.key), number) for one, number in carrying if one.key is not None}
+        self._has_changed_keys = any(isinstance(record.key, ChangedKey) for record, _ in carrying)
         source = KeyLayout(keys, None, max(number for _, number in carrying))
         placement = choose_placement(self._choice, self._target, source)
-        if self._as_new:
+        if self._as_new or self._has_changed_keys:
             placement = placement._replace(keeps_partitions=False)
             self._warn_of(placement, source)
         elif not (self._choice.named or source.evident or any(record.timestamp >= 0 for record, _ in carrying)):
@@ -301,9 +303,12 @@ class KeyRouter:
     def _report_moves(self) -> None:
         topic, name = self._producer.topic, self._producer.options.partitioner
         if self._moved and not self._choice.named:
+            reason = f"topic {topic} has other partitions or another partitioner than the source"
+            if self._has_changed_keys:
+                reason = "a key with another schema id has another hash"
             output.warn(
-                f"{counted(self._moved, 'record')} did not keep the input's partition, because topic {topic} has other "
-                f"partitions or another partitioner than the source; the partitioner {name} placed the keys"
+                f"{counted(self._moved, 'record')} did not keep the input's partition, because {reason}; the "
+                f"partitioner {name} placed the keys"
             )
         if self._merged:
             output.warn(

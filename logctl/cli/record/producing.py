@@ -15,7 +15,7 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.key_placement import PartitionerChoice, quoted_key, replacement_warning
 from logctl.admin.records.numbers import number_text
-from logctl.admin.records.text import LineFormat, LineRun, Parsed
+from logctl.admin.records.text import LineFormat, LineRun, Parsed, SchemaMisfit
 from logctl.cli.record import input as intake
 from logctl.cli.record.key_routing import KeyRouter
 from logctl.cli.shell import output
@@ -48,7 +48,10 @@ _CONTINUING_HINT: Final = (
     "loading the whole input again would write those records twice: remove the lines before the invalid line, apart "
     "from a header row, and load the rest"
 )
-_CELLS_HINT: Final = "the cells of a table are strings: give --json-column NAME for each column of numbers or booleans"
+_CELLS_HINT: Final = (
+    "the cells of a table are strings: give --json-column NAME for each column of numbers or booleans, and "
+    "--null-value '' to make empty cells null"
+)
 
 
 class InputStopped(Exception):
@@ -156,7 +159,7 @@ class Source(NamedTuple):
             for record, number in records:
                 parsed.append((record if encode is None else encode(record, number), first + number))
         except UsageError as error:
-            if self.csv and not error.hint and "does not fit the schema" in error.message:
+            if self.csv and isinstance(error, SchemaMisfit) and not error.hint:
                 error.hint = _CELLS_HINT
             raise UsageError(f"{source_name(name)}, {error.message}", error.hint) if first else error from None
         except LogctlError as error:

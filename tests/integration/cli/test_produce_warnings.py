@@ -211,3 +211,26 @@ def test_a_misfit_names_the_option_that_chooses_the_message_or_the_types_of_cell
         assert "--message chooses another: Parcel" in logctl(*load, stdin='{"paid": true}', env=env).err
         done = logctl(*load, "--message", "Parcel", "--csv", stdin="paid\ntrue\n", env=env)
         assert "give --json-column NAME" in done.err
+
+
+def test_keys_with_the_ids_of_another_registry_lie_where_their_new_hash_belongs(logctl, topic):
+    def load(target, registry, *options, stdin):
+        return logctl("record", "produce", target, *options, stdin=stdin, env={"LOGCTL_REGISTRY_URL": registry.url})
+
+    def places(name):
+        lines = logctl("record", "consume", name, "-o", "json").out.splitlines()
+        return {(line["key"], line["partition"]) for line in map(json.loads, lines)}
+
+    old, new = f"{topic}-old", f"{topic}-new"
+    members = "".join(f'"m{number}"=x\n' for number in range(40))
+    by_application = "--encode-key", "-K", "=", "--partitioner", "crc32"
+    with running_registry("NONE") as source, running_registry("NONE") as target:
+        target.register("cars-value", _record_schema("plate"))
+        for name, registry in ((old, source), (new, target)):
+            assert logctl("topic", "create", name, "--partitions", "3").code == 0
+            registry.register(f"{name}-key", {"type": "string"})
+        assert load(old, source, *by_application, stdin=members).code == 0
+        export = logctl("record", "consume", old, "--decode-key", "-o", "json", "--registry", source.url).out
+        assert "another schema id has another hash" in load(new, target, "--json", "--encode-key", stdin=export).err
+        assert load(new, target, *by_application, stdin=members).code == 0
+    assert len(places(new)) == 40
