@@ -40,6 +40,7 @@ from logctl.admin.copying.repeats import CopiedRecords, colleagues_warnings, ear
 from logctl.admin.copying.rewriting import header_lines, parse_assignments
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_selection, source_session
+from logctl.admin.copying.superseded import DeadLetter
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
@@ -253,7 +254,8 @@ class CopyRecords(NamedTuple):
                 f"such an offset; to copy all records again, first run `{reset}`"
             )
         planned_ms = now_ms()
-        earlier = earlier_copies(session, topic.id_text, selection.spans, self.target)
+        spans = selection.spans if self.target else selection.nearby_spans
+        earlier = earlier_copies(session, topic.id_text, spans, self.target)
         filters = self._scanned(session, source, selection, planned_ms, earlier)
         warnings += self._repeat_warnings(session, selection)
         searched = filters.description if filters else ""
@@ -299,12 +301,20 @@ class CopyRecords(NamedTuple):
         return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
 
     def _superseded_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
+        def listed(letters: Sequence[DeadLetter], noun: str) -> str:
+            places = join_names([f"{letter.partition}:{letter.offset}" for letter in letters], 5)
+            return f"{counted(len(letters), noun)} (at {places})"
+
+        if late := selection.late_corrections:
+            yield (
+                f"the uncorrected dead letter of {listed(late, 'correction')} has already gone back, and has not "
+                "failed again, so the application may process both"
+            )
         if not (letters := selection.superseded_letters()):
             return
-        places = join_names([f"{letter.partition}:{letter.offset}" for letter in letters], 5)
         finding = (
-            f"a correction or a newer dead letter of the same original supersedes "
-            f"{counted(len(letters), 'record')} (at {places})"
+            "another dead letter of the same original, which is corrected, is newer or has already gone back, "
+            f"supersedes {listed(letters, 'record')}"
         )
         if self.skips_superseded:
             yield f"{finding}, which this copy leaves out"

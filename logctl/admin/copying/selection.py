@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
@@ -47,6 +47,7 @@ class CopySelection:
         """The selected records that earlier copies have brought, by the id of the plan."""
         self.missing = MissingParts()
         self._superseded: list[DeadLetter] = []
+        self.late_corrections: list[DeadLetter] = []
         self.missing_origins: list[str] = []
         """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
         self._absent: list[str] = []
@@ -61,7 +62,7 @@ class CopySelection:
         if options.start.kind is PositionKind.OFFSET:
             asked = dict.fromkeys(found, options.start.value)
         self.spans: list[list[int]] = []
-        self._stable = stable
+        self._stable, self._committed = stable, committed
         deleted, blocked = [], []
         for place, (start, stop) in sorted(found.items()):
             first = max(committed.get(place, start), held[place].first)
@@ -103,7 +104,7 @@ class CopySelection:
         self.count, read = 0, 0
         reached = {number: first for number, first, _ in self.spans}
         missed_before_reached = Counter[int]()
-        letters = self._nearby_letters() if finds_origins else SupersededLetters()
+        letters = self._nearby_letters(copied) if finds_origins else SupersededLetters()
         with self._source.front_end.progress() as show:
             for number, records in batch_records(committed_reader(self._source, self.topic, self.spans)):
                 read += len(records)
@@ -122,9 +123,7 @@ class CopySelection:
                     self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
                 if finds_origins:
                     self._count_origins(number, kept)
-                    sent = {record.offset for record in kept}
-                    for record in records:
-                        letters.add(number, record, is_selected=record.offset in sent)
+                    self._note_letters(letters, copied, number, records, {record.offset for record in kept})
                 # The spans include the unexamined records, so that the copy counts them.
                 taken = {record.offset for record in kept} | {offset for offset, _ in passed_doubts} | {*passed_repeats}
                 if taken:
@@ -136,21 +135,40 @@ class CopySelection:
                     self.spans = [[partition, first, reached[partition]] for partition, first, _ in self.spans]
                     self.misses = missed_before_reached
                     break
-        self._superseded = letters.selected()
+        self._superseded, self.late_corrections = letters.selected(), letters.late_corrections()
         self._source.deadline.renew()
 
-    def _nearby_letters(self) -> SupersededLetters:
+    @property
+    def nearby_spans(self) -> list[list[int]]:
+        """The spans with the offsets before and behind them, in which a redrive looks for related dead letters."""
+        held = {number: self._stable[self.topic, number] for number, _, _ in self.spans}
+        return [
+            [number, max(held[number].first, first - _NEARBY_OFFSETS), min(held[number].end, end + _NEARBY_OFFSETS)]
+            for number, first, end in self.spans
+        ]
+
+    def _nearby_letters(self, copied: CopiedRecords) -> SupersededLetters:
         """Return the dead letters before and behind the spans, which the copy does not send."""
-        letters, before, behind = SupersededLetters(), [], []
-        for number, first, end in self.spans:
-            held = self._stable[self.topic, number]
-            before.append((number, max(held.first, first - _NEARBY_OFFSETS), first))
-            behind.append((number, end, min(held.end, end + _NEARBY_OFFSETS)))
+        letters, pairs = SupersededLetters(), list(zip(self.spans, self.nearby_spans, strict=True))
+        before = [(number, earliest, first) for (number, first, _), (_, earliest, _) in pairs]
+        behind = [(number, end, last) for (number, _, end), (_, _, last) in pairs]
         for spans in (before, behind):
             for number, records in batch_records(committed_reader(self._source, self.topic, spans)):
-                for record in records:
-                    letters.add(number, record, is_selected=False)
+                self._note_letters(letters, copied, number, records, ())
         return letters
+
+    def _note_letters(
+        self,
+        letters: SupersededLetters,
+        copied: CopiedRecords,
+        partition: int,
+        records: Sequence[Record],
+        selected: Collection[int],
+    ) -> None:
+        sent, passed = copied.plans_by_offset(partition, records), self._committed.get((self.topic, partition), 0)
+        for record in records:
+            was_sent = record.offset in sent or record.offset < passed
+            letters.add(partition, record, is_selected=record.offset in selected, was_sent=was_sent)
 
     def _count_origins(self, partition: int, records: Iterable[Record]) -> None:
         """Count the dead letters by their origins. Raises Declined for very many origins."""

@@ -13,6 +13,7 @@ from logctl.client.deadline import now_ms
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 
 COPY = "record copy @ @-out"
+FAILED_MS = now_ms()
 
 
 @pytest.fixture
@@ -243,13 +244,7 @@ def test_a_filter_by_value_warns_of_the_later_records_of_a_compacted_topic(logct
 
 @pytest.mark.parametrize("earlier", ["", "--offsets 0:2-3"])
 def test_a_redrive_can_leave_out_the_dead_letters_that_a_correction_supersedes(logctl, fill, copied, earlier):
-    def letter(value, offset):
-        fields = {"topic": f"{logctl.topic}-out", "partition": 0, "offset": offset}
-        headers = [(f"__connect.errors.{name}", str(text).encode()) for name, text in fields.items()]
-        return Stored(0, b"key", value, headers, timestamp)
-
-    timestamp = now_ms()
-    fill([letter(b"100", 7), letter(b"5", 8), letter(b"10", 7)])
+    fill(dead_letters(logctl, "100@7 5@8 10@7"))
     if earlier:
         logctl(f"record copy @ --to-origin {earlier} -y")
     preview = logctl("record copy @ --to-origin --group @ --skip-copied --dry-run")
@@ -282,10 +277,26 @@ def test_a_load_that_stops_says_how_to_continue(logctl, tmp_path):
     ],
 )
 def test_a_correction_supersedes_every_failure_of_its_original(logctl, fill, copied, values, options, sent):
-    """Each word is a dead letter's value, and its offset in the origin."""
-    timestamp, origin = now_ms(), {"topic": f"{logctl.topic}-out", "partition": "0"}
-    for value, offset in (word.split("@") for word in values.split()):
-        headers = [(f"__connect.errors.{name}", text.encode()) for name, text in {**origin, "offset": offset}.items()]
-        fill([Stored(0, b"key", value.encode(), headers, timestamp)])
+    fill(dead_letters(logctl, values))
     logctl(f"record copy @ --to-origin {options} --skip-superseded -y")
     assert copied() == sent
+
+
+@pytest.mark.parametrize("first", ["--group @", "--offsets 0:0-1"])
+@pytest.mark.parametrize(("loaded", "sent"), [("1@2 3@7", [1, 3]), ("4@2", [1, 2, 4])])
+def test_a_dead_letter_that_has_gone_back_is_recognised_in_a_loaded_export(logctl, fill, copied, first, loaded, sent):
+    fill(dead_letters(logctl, "1@2"))
+    logctl(f"record copy @ --to-origin {first} -y")
+    fill(dead_letters(logctl, f"2@7 {loaded}"))
+    done = logctl("record copy @ --to-origin --group @ --skip-superseded --skip-copied -y")
+    assert (copied(), "may process both" in done.err) == (sent, 4 in sent)
+
+
+def dead_letters(logctl, words):
+    """Return a dead letter for each word, which has the value and the offset in the origin."""
+    letters = []
+    for value, offset in (word.split("@") for word in words.split()):
+        fields = {"topic": f"{logctl.topic}-out", "partition": "0", "offset": offset}
+        headers = [(f"__connect.errors.{name}", text.encode()) for name, text in fields.items()]
+        letters.append(Stored(0, b"key", value.encode(), headers, FAILED_MS))
+    return letters
