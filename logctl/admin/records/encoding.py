@@ -20,6 +20,8 @@ from logctl.schemas.codecs.id_headers import HeaderId, id_header, split_indexes,
 from logctl.wire.records import NewRecord, Record
 
 _PREFIX_BYTES: Final = 5
+_UNDECODED_START: Final = b'"\\u0000'
+"""How a JSON string begins that holds a schema id."""
 _MASKED_HINT: Final = 'a mask is a string; in the file, replace "***" with a harmless value of the field\'s type'
 _Sent = TypeVar("_Sent", Record, NewRecord)
 
@@ -198,6 +200,8 @@ class PartEncoder:
             hint = f"if the line's schema id comes from another registry, give {flag} to use the topic's schema"
             if self.chosen:
                 hint = _MASKED_HINT if b'"***"' in data else encoder.message_hint(self._part, data)
+            if data.startswith(_UNDECODED_START):
+                hint = f"the {self._part} was not decoded: export it with {flag.replace('encode', 'decode')}"
             raise SchemaMisfit(encoder.misfit(self._part, error), hint, where=f"line {number}") from None
 
     def _marked(self, record: NewRecord, exported_id: int | None) -> NewRecord:

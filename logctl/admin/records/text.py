@@ -189,8 +189,9 @@ _MARKED: Final = frozenset(
     f"{part}_{marker}" for part in ("key", "value") for marker in ("encoding", "schema_id", "message", "needs_schema")
 ) | {"masked"}
 _WHOLE: Final = re.compile(r"-?[0-9]+")
-_OF_ARRAY: Final = "write one JSON object per line; convert an array with: jq -c '.[]' FILE"
-_OF_INDENTED: Final = "write one JSON object per line; convert indented objects with: jq -c . FILE"
+_JQ: Final = "jq 1.7 or newer, since older versions round numbers of more than 15 digits"
+_OF_ARRAY: Final = f"write one JSON object per line; convert an array with {_JQ}: jq -c '.[]' FILE"
+_OF_INDENTED: Final = f"write one JSON object per line; convert indented objects with {_JQ}: jq -c . FILE"
 _BLANK_IN_FILES: Final = b" \t\r\x1a"
 """With the mark that ends files of DOS."""
 
