@@ -179,6 +179,9 @@ def plan_command(
     exit_code: Annotated[
         bool, typer.Option("--exit-code", help="Exit with code 3 if `state apply` would make changes.")
     ] = False,
+    fail_on_drift: Annotated[
+        bool, typer.Option("--fail-on-drift", help="Exit with code 3 for any drift, also for drift that is kept.")
+    ] = False,
     verbose: Verbose = False,
 ) -> int:
     """Show what `state apply` would change, without changing anything.
@@ -195,8 +198,9 @@ def plan_command(
     from logctl.common.collector import collector_paused
     from logctl.common.errors import AccessDenied
 
-    operation = cast("ApplyFiles", find("state", "apply").operation(declared))._replace(needs_passwords=False)
-    flags = ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose)
+    operation = cast("ApplyFiles", find("state", "apply").operation(declared))
+    operation = operation._replace(needs_passwords=False, checks_drift=fail_on_drift)
+    flags = ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose, fails_on_drift=fail_on_drift)
     try:
         with collector_paused():
             return change(session, operation, flags)

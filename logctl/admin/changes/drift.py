@@ -50,8 +50,8 @@ class Difference(NamedTuple):
     """--revert-drift names the resource."""
     is_added: bool = False
     """The field was added, and the apply leaves the field alone."""
-    is_unlisted: bool = False
-    """The field was added to a declaration without a list of fields, so not even --delete removes the field."""
+    is_kept: bool = False
+    """The plan leaves this drift. The plan reverts all other drift."""
     is_recreated: bool = False
     """The topic was deleted and created again since the last apply. `author` has deleted the topic."""
     is_unmerged: bool = False

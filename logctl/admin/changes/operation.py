@@ -100,6 +100,8 @@ class StateFiles(NamedTuple):
     drift: tuple[Difference, ...] | None = None
     """The drift that the plan reverts or keeps; None until a stored plan is compared again."""
     edits: tuple[Difference, ...] = ()
+    command: str = ""
+    """The `state apply` command for these files and options."""
     declared: Collection[Resource] = ()
     adopted_topics: Sequence[Topic] = ()
     """The existing topics that the files declare, and that the last apply did not."""

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, Urgency
-from logctl.admin.changes.drift import EXISTENCE, OnDrift
+from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -191,7 +191,7 @@ def totals_line(plan: Plan) -> str:
     counts = {"addition": added, "change": changed, "deletion": deleted}
     totals = [counted(len(members), noun) for noun, members in counts.items()]
     drift = files.drift or ()
-    kept = sum(files.on_drift == OnDrift.KEEP and not difference.is_chosen for difference in drift)
+    kept = sum(difference.is_kept for difference in drift)
     fates = {"kept": kept, "reverted": len(drift) - kept}
     totals += [f"{counted(count, 'drift')} {fate}" for fate, count in fates.items() if count] or ["0 drifts"]
     return ", ".join(totals)

@@ -30,8 +30,11 @@ from logctl.tier.names import TOPIC_SWITCH
 _RETENTION: Final = ("retention.ms", "retention.bytes", "cleanup.policy", TOPIC_SWITCH)
 
 
-def read_last_applied(session: Session, on_drift: str | None, *, prunes: bool = False) -> LastApplied | None:
-    """Return None if the values cannot be read. Raises OperationFailed if the operator's choice depends on them."""
+def read_last_applied(
+    session: Session, on_drift: str | None, *, prunes: bool = False, checks_drift: bool = False
+) -> LastApplied | None:
+    """Return the last applied values, or None if they cannot be read.
+    Raises OperationFailed if the operator's choice depends on them."""
     cluster = session.cluster if session.cluster.cluster_id else identified_cluster(session)
     protects = on_drift in (OnDrift.KEEP, OnDrift.REFUSE)
     try:
@@ -43,6 +46,8 @@ def read_last_applied(session: Session, on_drift: str | None, *, prunes: bool = 
             message = f"what the files once declared is unknown without the last applied values: {error.with_hint()}"
             raise OperationFailed(message, "repeat the command when they can be read, or leave out --prune") from None
         message = f"edits and drift cannot be separated without the last applied values: {error.with_hint()}"
+        if checks_drift:
+            raise OperationFailed(message, "repeat the command when they can be read") from None
         if protects:
             raise OperationFailed(
                 message, "repeat the command when they can be read, or add --on-drift revert"
@@ -58,18 +63,16 @@ def read_last_applied(session: Session, on_drift: str | None, *, prunes: bool = 
 def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     """Return the plan with its drift as consequences, and with the refusal for a run without a prompt."""
     files = plan.state_files or StateFiles()
-    is_saved = files.drift is None
     drift = _drift_of_saved_plan(plan, files, session) if files.drift is None else files.drift
     if files.on_drift is None and plan.topics_losing_records:
         files = refused_if_outdated(files)
         plan = plan._replace(state_files=files)
     if not drift:
         return plan
-    undecided = [entry for entry in drift if not entry.is_chosen]
-    kept = undecided if files.on_drift == OnDrift.KEEP and not is_saved else []
-    if undecided and not kept and files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
+    reverted = [entry for entry in drift if not entry.is_kept]
+    undecided = [entry for entry in reverted if not entry.is_chosen]
+    if undecided and files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
         raise refusal("the plan would revert drift", undecided)
-    reverted = [entry for entry in drift if entry.is_chosen or not kept]
     at_risk = plan.topics_losing_records if reverted else ()
     harms = {entry: _harm(entry, at_risk) for entry in reverted}
     unconfirmed = {entry: harm for entry, harm in harms.items() if harm and not entry.is_chosen}
@@ -81,11 +84,15 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
         for entry in sorted(reverted, key=lambda entry: not harms[entry])
     ]
     edits = map(edit_row, files.edits if reverted else ())
+    kept = [kept_warning(entry, files.on_drift, files.command) for entry in drift if entry.is_kept]
+    if files.on_drift != OnDrift.KEEP:  # scripts look for undeclared settings in the `warnings` of JSON
+        kept = [entry._replace(replaces=(entry.sentence,)) for entry in kept]
+        plan = plan._replace(warnings=tuple(dict.fromkeys((*plan.warnings, *(entry.sentence for entry in kept)))))
     consequences = (
         *recreation_warnings(drift, session),
         *warnings,
         *edits,
-        *map(kept_warning, kept),
+        *kept,
         *files.consequences,
     )
     files = files._replace(drift=drift, consequences=consequences)

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Urgency, note, warning
-from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Author, Difference
+from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Author, Difference, OnDrift
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
@@ -23,6 +23,11 @@ REVERTIBLE_ADDITIONS: Final = ("topic", "quota", "user")
 _SHOWN: Final = 20
 _FOREIGN_SETTINGS: Final = {STRIMZI: "`spec.config`", TOPICCTL: "`spec.settings`"}
 _SECTIONS: Final = {"topic": "`configs`", "quota": "`limits`", "user": "`mechanisms`"}
+_WHY_KEPT: Final[dict[str | None, str]] = {
+    None: "an apply does not remove an added value unasked",
+    OnDrift.REVERT: "--on-drift revert restores only the values that the files declare",
+    OnDrift.REFUSE: "--on-drift refuse stops only a plan that would revert drift",
+}
 
 
 def drift_sentence(drift: Difference) -> str:
@@ -63,7 +68,9 @@ def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Conse
     )
 
 
-def kept_warning(drift: Difference) -> Consequence:
+def kept_warning(drift: Difference, on_drift: str | None = OnDrift.KEEP, command: str = "") -> Consequence:
+    """Return the warning about drift that stays. Unless the operator has asked to keep drift, the advice says why the
+    drift stays, and has the whole `command` that reverts the drift."""
     message = f"drift is kept: {drift_sentence(drift)}"
     is_dropped = drift.resource.kind == "topic" and not drift.where and drift.field != EXISTENCE
     if is_dropped:
@@ -79,7 +86,10 @@ def kept_warning(drift: Difference) -> Consequence:
         advice = f"partitions cannot be removed, so {_adoption(drift)}"
     elif is_dropped:
         advice = f"to remove it all the same, add {option}"
-    elif drift.is_added and drift.resource.kind not in REVERTIBLE_ADDITIONS:
+    elif drift.is_added and on_drift != OnDrift.KEEP:
+        removal = option if _is_revertible(drift) else "--delete"
+        advice = f"{_WHY_KEPT[on_drift]}; to adopt it, {_adoption(drift)}; to remove it, run `{command} {removal}`"
+    elif not _is_revertible(drift):
         advice = f"to adopt it, {_adoption(drift)}"
     else:
         advice = f"to adopt it, {_adoption(drift)}; to revert it, add {option}"
@@ -101,18 +111,27 @@ def edit_row(edit: Difference) -> Consequence:
     return note("file-edited", with_units(text), **_fields(edit))._replace(label="Edits of the files")
 
 
-def with_chosen_reverts(drift: Iterable[Difference], patterns: Sequence[str]) -> tuple[Difference, ...]:
-    """Return the drift, marked where --revert-drift names the resource. An exact name is no pattern, because the name
-    of an ACL can contain '*'."""
+def with_decisions(
+    drift: Iterable[Difference], on_drift: str | None, patterns: Sequence[str]
+) -> tuple[Difference, ...]:
+    """Return the drift, marked as chosen where --revert-drift names the resource, and as kept where the plan leaves
+    the drift. An exact name is no pattern, because the name of an ACL can contain '*'."""
     drift = tuple(drift)
     exact = {name for entry in drift for name in _names(entry)}.intersection(patterns)
     wildcards = [pattern for pattern in patterns if pattern not in exact]
 
-    def is_chosen(entry: Difference) -> bool:
-        is_revertible = not entry.is_added or entry.resource.kind in REVERTIBLE_ADDITIONS
-        return is_revertible and any(name in exact or matches(name, wildcards) for name in _names(entry))
+    def decided(entry: Difference) -> Difference:
+        is_named = any(name in exact or matches(name, wildcards) for name in _names(entry))
+        is_chosen = is_named and _is_revertible(entry)
+        stays_unless_chosen = entry.is_added or on_drift == OnDrift.KEEP
+        return entry._replace(is_chosen=is_chosen, is_kept=stays_unless_chosen and not is_chosen)
 
-    return tuple(entry._replace(is_chosen=is_chosen(entry)) for entry in drift)
+    return tuple(map(decided, drift))
+
+
+def _is_revertible(drift: Difference) -> bool:
+    """Return whether --revert-drift can revert the drift."""
+    return not drift.is_added or drift.resource.kind in REVERTIBLE_ADDITIONS
 
 
 def unused_reverts(drift: Sequence[Difference], patterns: Sequence[str]) -> Iterator[str]:
@@ -136,7 +155,7 @@ def refusal(reason: str, drift: Sequence[Difference]) -> Declined:
     error = Declined(
         f"{summary}: {join_names(sentences, _SHOWN)}",
         "a new plan with --on-drift keep applies only the files' edits, and prints the lines that adopt the drift; "
-        "--revert-drift KIND/NAME reverts the drift of one resource, and --on-drift revert all drift",
+        "--revert-drift KIND/NAME reverts the drift of one resource, and --on-drift revert that of all declared values",
     )
     error.lines = (summary, *sentences)
     return error

@@ -11,6 +11,7 @@ from logctl.admin.acls.acls import Grant
 from logctl.admin.changes.drift import EXISTENCE, OnDrift
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.declarations import identified_cluster
@@ -21,7 +22,7 @@ from logctl.admin.restoring.unfinished import topics_with_interim_settings
 from logctl.admin.state.commits import read_commits, with_forks_as_clones
 from logctl.admin.state.compared import Compared, declaring_drift
 from logctl.admin.state.drift_guard import read_last_applied
-from logctl.admin.state.drift_text import with_chosen_reverts
+from logctl.admin.state.drift_text import with_decisions
 from logctl.admin.state.files import KINDS, SECTIONS, Declared, load_state, noun_of, read_acls, read_quotas, resource_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
@@ -40,7 +41,8 @@ from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
 from logctl.client.description import description_of
-from logctl.common.errors import AccessDenied, LogctlError, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.common.system import shell_words
 
 
 class ImportAclFile(NamedTuple):
@@ -93,6 +95,8 @@ class ApplyFiles(NamedTuple):
     prune: bool = False
     reverts: tuple[str, ...] = ()
     taken_over: tuple[str, ...] = ()
+    checks_drift: bool = False
+    """The plan fails without the last applied values, because it would find no drift."""
 
     def check(self) -> None:
         """The files are read once, by `resolve`: one may be stdin."""
@@ -114,11 +118,14 @@ class ApplyFiles(NamedTuple):
         state = state._replace(temporary=temporary, reopening=partial(reopening_command, session))
         last = ownership = None
         if self._needs_record(declared):
-            last = read_last_applied(session, self.on_drift, prunes=self.prune or bool(self.taken_over))
+            prunes = self.prune or bool(self.taken_over)
+            last = read_last_applied(session, self.on_drift, prunes=prunes, checks_drift=self.checks_drift)
         if last:
             locations = FileLocations(self.paths, declared.files, self.parameters)
             locations = with_forks_as_clones(locations, declared, last.entries)
             ownership = Ownership(declared, last.entries, locations, self.taken_over)
+            if self.checks_drift:
+                _require_earlier_apply(ownership, last)
             checkout = read_checkout(locations, is_outside=bool(ownership.repository_claims))
             last = last._replace(checkout=checkout, commits=read_commits(locations, declared, last.entries))
             asked = declared.removals._replace(overrules_others=self.on_drift == OnDrift.REVERT)
@@ -128,7 +135,7 @@ class ApplyFiles(NamedTuple):
         if last and ownership and services and self.on_drift == OnDrift.KEEP:
             services = self._keeping_drift(session, declared, services, last, ownership)
         state = state._replace(declared=declared, services=services, last_applied=last, ownership=ownership)
-        state = state._replace(on_drift=self.on_drift, reverts=self.reverts)
+        state = state._replace(on_drift=self.on_drift, reverts=self.reverts, command=self._command(session))
         return state._replace(has_password=refuse_unreadable, needs_passwords=self.needs_passwords)
 
     def explain_denial(self, error: AccessDenied, session: Session) -> None:
@@ -139,6 +146,19 @@ class ApplyFiles(NamedTuple):
             os.path.isfile(path) or os.path.isdir(path) for path in self.paths
         ):
             name_missing_rights(error, session, self._declared())
+
+    def _command(self, session: Session) -> str:
+        """Return the command that applies these files, with the options that decide what the command changes."""
+        switches = {"--prune": self.prune, "--delete": self.delete, "--strimzi-users": self.strimzi_users}
+        values = {
+            "--parameter": [f"{name}={value}" for name, value in self.parameters.items()],
+            "--take-over": self.taken_over,
+            "--on-drift": [self.on_drift] if self.on_drift else [],
+            "--revert-drift": self.reverts,
+        }
+        words = [*self.paths, *(option for option, is_given in switches.items() if is_given)]
+        words += (word for option, given in values.items() for value in given for word in (option, value))
+        return command_for(session.target, f"logctl state apply {shell_words.join(words)}")
 
     def _declared(self) -> Declared:
         return load_state(
@@ -153,7 +173,8 @@ class ApplyFiles(NamedTuple):
         """Whether the applied values are read. Files with only the sections of services need no broker."""
         kinds = {kind for kind in (*KINDS, *SECTIONS) if declared.concerns(kind)}
         is_for_services = bool(kinds) and kinds <= SECTIONS.keys()
-        return not is_for_services or bool(self.on_drift or self.prune or self.reverts or self.taken_over)
+        options = (self.on_drift, self.prune, self.reverts, self.taken_over, self.checks_drift)
+        return not is_for_services or any(options)
 
     def _services(self, session: Session, declared: Declared) -> ServiceOperations | None:
         used = {section.module: name for name, section in SECTIONS.items() if declared.concerns(name)}
@@ -185,11 +206,21 @@ class ApplyFiles(NamedTuple):
     ) -> ServiceOperations:
         """Return the operations that leave the services' drift. The services validate those operations anew."""
         comparison = Comparison(last, operations.compared, {}, declared.removals, was_applied=ownership.was_applied)
-        drift = with_chosen_reverts(comparison.drift(with_added=True), self.reverts)
-        if not (kept := [difference for difference in drift if not difference.is_chosen]):
+        drift = with_decisions(comparison.drift(), self.on_drift, self.reverts)
+        if not (kept := [difference for difference in drift if difference.is_kept]):
             return operations
         keeping = self._services(session, declaring_drift(declared, kept, operations.compared))
         return (keeping or ServiceOperations([], [], empty_kind_plan(), []))._replace(compared=operations.compared)
+
+
+def _require_earlier_apply(ownership: Ownership, last: LastApplied) -> None:
+    """Raise OperationFailed if neither the files nor any of their resources has a recorded apply."""
+    if not ownership.was_applied and last.entries.keys().isdisjoint(ownership.declared_names):
+        raise OperationFailed(
+            "drift cannot be found, because no apply of these files is recorded",
+            "apply the files first; another machine sees that apply only with a shared journal and the rights of "
+            "`logctl acl preset team`",
+        )
 
 
 def _hidden_topics(session: Session, declared: Declared) -> Mapping[str, LogctlError]:

@@ -22,7 +22,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.acls import acls
-from logctl.admin.changes.drift import Difference, OnDrift
+from logctl.admin.changes.drift import Difference
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
@@ -30,14 +30,13 @@ from logctl.admin.journal.applied import applied_name
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, needs_new_password, plan_acls, plan_quotas, plan_users
 from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, undeclared_resources
-from logctl.admin.state.drift_text import kept_warning, unused_reverts, with_chosen_reverts
+from logctl.admin.state.drift_text import unused_reverts, with_decisions
 from logctl.admin.state.entries import DeclaredUser
 from logctl.admin.state.files import SECTIONS, Declared, resource_of
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
 from logctl.admin.state.new_record import new_record
 from logctl.admin.state.owners import Ownership
 from logctl.admin.state.remarks import (
-    MATCHES,
     first_apply_warnings,
     of_outdated_checkout,
     repository_warnings,
@@ -98,6 +97,7 @@ class ApplyState(NamedTuple):
     """The dropped topics that the cluster refuses to describe."""
     reopening: Callable[[Topic], str] = lambda topic: ""
     """Returns the command that reopens a topic which is closed for its deletion; else ''."""
+    command: str = ""
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -133,21 +133,12 @@ class ApplyState(NamedTuple):
         if self.reverts and not removals.reverted_fields and (added := self._chosen_additions(comparison)):
             declared = self.declared._replace(removals=removals._replace(reverted_fields=added))
             return self._replace(declared=declared).plan(snapshot)
-        keeps = self.on_drift == OnDrift.KEEP
-        drift = with_chosen_reverts(comparison.drift(with_added=keeps), self.reverts)
-        kept = [difference for difference in drift if keeps and not difference.is_chosen]
-        if kept:
+        drift = with_decisions(comparison.drift(), self.on_drift, self.reverts)
+        state = self
+        if kept := [difference for difference in drift if difference.is_kept]:
             state = self._keeping(kept, resources)
             parts = state._parts(snapshot)
-            plan = state._merged(parts, snapshot)
-        else:
-            plan = self._merged(parts, snapshot)
-        unlisted = []
-        if not keeps and comparison.has_unlisted_drift():
-            unlisted = [difference for difference in comparison.drift(with_added=True) if difference.is_unlisted]
-        if kept or unlisted:
-            note = "the cluster differs from the state files only by drift, which is kept"
-            plan = plan._replace(notes=tuple(note if text == MATCHES else text for text in plan.notes))
+        plan = state._merged(parts, snapshot)
         values = comparison.new_entries({(difference.resource, difference.field) for difference in kept})
         unseen = {f"user/{name}" for name in snapshot.failures} | {f"topic/{name}" for name in self.hidden_topics}
         entries, forgotten = new_record(last, self.ownership, values, parts, unseen, deletes=removals.deletes)
@@ -159,13 +150,13 @@ class ApplyState(NamedTuple):
             chosen_reverts=sorted({applied_name(difference.resource) for difference in drift if difference.is_chosen}),
             drift=drift,
             edits=edits,
+            command=self.command,
             declared={resource_of(item.kind, str(item.wanted)) for item in self.declared.items},
             adopted_topics=self._adopted_topics(snapshot, last),
             consequences=(
                 *repository_warnings(self.ownership, last, has_steps=bool(plan.steps)),
                 *first_apply_warnings(edits, last, self.on_drift),
                 *rival_warnings((*edits, *drift), last),
-                *map(kept_warning, unlisted),
                 *files.consequences,
             ),
         )
@@ -181,7 +172,7 @@ class ApplyState(NamedTuple):
     def _chosen_additions(self, comparison: Comparison) -> dict[str, list[str]]:
         """Return the added fields of the resources that --revert-drift names."""
         added: dict[str, list[str]] = {}
-        for difference in with_chosen_reverts(comparison.drift(with_added=True), self.reverts):
+        for difference in with_decisions(comparison.drift(), self.on_drift, self.reverts):
             if difference.is_added and difference.is_chosen:
                 added.setdefault(applied_name(difference.resource), []).append(difference.field)
         return added

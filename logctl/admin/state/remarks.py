@@ -26,7 +26,8 @@ from logctl.common.system.shell_words import quote
 if TYPE_CHECKING:
     from logctl.admin.state.plan import ApplyState
 
-MATCHES: Final = "the cluster already matches the state files"
+_MATCHES: Final = "the cluster already matches the state files"
+_ONLY_DRIFT: Final = "the cluster differs from the state files only by drift, which is kept"
 _OUTDATED: Final = "outdated-checkout"
 _OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
 _PASSWORD_ADVICE: Final = "to apply a changed password, add --set-passwords or run `logctl user alter`"
@@ -53,17 +54,18 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
         remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others)
     else:
         unverified += (f"--delete keeps {thing}; {_OTHER_OWNER_ADVICE}" for thing in of_others)
-    note = _unchanged_note(strays, left_behind, unverified)
+    keeps_drift = bool(state.declared.kept or state.declared.kept_passwords)
+    note = _unchanged_note(strays, left_behind, unverified, keeps_drift=keeps_drift)
     if names := join_names(name for part in parts for name in part.uncompared):
         sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
-        if whole.steps or strays or left_behind or unverified or state.declared.kept:
+        if whole.steps or strays or left_behind or unverified or keeps_drift:
             unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
             remarks.append(Consequence("passwords-not-compared", Severity.NOTE, unverified[0]))
         else:
             note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
     if state.declared.skipped:
         remarks += skipped_user_losses(whole, state.declared.files, state.declared.skipped)
-        note = f"{note.replace(MATCHES, 'no differences found')}; {state.declared.skipped}"
+        note = f"{note.replace(_MATCHES, 'no differences found')}; {state.declared.skipped}"
     return whole._replace(
         notes=() if whole.steps else (note,),
         warnings=(
@@ -173,14 +175,18 @@ def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str
         )
 
 
-def _unchanged_note(strays: Sequence[str], left_behind: Sequence[str], unverified: Sequence[str]) -> str:
-    """Return the note of a plan without steps, which claims a match only if nothing was left out."""
+def _unchanged_note(
+    strays: Sequence[str], left_behind: Sequence[str], unverified: Sequence[str], *, keeps_drift: bool
+) -> str:
+    """Return the note of a plan without steps, which claims a match only if nothing was left out or has drifted."""
     remarks = []
     if left_behind:
         remarks.append(f"the files have left {counted(len(left_behind), 'item')} behind, which --prune removes")
         remarks.append("to let go of a resource without removing it, name it under `unmanaged`")
     if strays:
         remarks.append(f"the cluster has {counted(len(strays), 'undeclared item')}, which only --delete removes")
+    if keeps_drift:
+        return "; ".join(["the cluster has drift, which is kept", *remarks]) if remarks or unverified else _ONLY_DRIFT
     if unverified:
         remarks.append("the declarations hold, apart from what was left out")
-    return "; ".join(remarks) or MATCHES
+    return "; ".join(remarks) or _MATCHES

@@ -75,22 +75,20 @@ class Comparison:
                 if self._is_drift(compared, difference):
                     self._drift.setdefault(compared.resource, {})[difference.field] = difference
 
-    def drift(self, *, with_added: bool = False) -> Iterator[Difference]:
-        """Yield the drift that the apply would revert, with the authors that the journal has. `with_added`: also the
-        fields that were added, and that the apply leaves."""
+    def drift(self) -> Iterator[Difference]:
+        """Yield all drift, with the authors that the journal has."""
         for compared in self._resources:
             is_recreated, deletion = self._recreation(compared)
             has_rivals = applied_name(compared.resource) in self._last.rivals
             for difference in self._drift.get(compared.resource, {}).values():
                 stays = self._stays(compared, difference)
-                if stays and not (with_added and self._knows_all_fields(compared)):
+                if stays and not self._knows_all_fields(compared):
                     continue
                 difference = difference._replace(
                     is_edited=self._is_edited(compared, difference) and not self._is_overruled(compared),
                     is_recreated=is_recreated,
                     is_added=stays,
                     is_unmerged=self._is_unmerged(compared, difference),
-                    is_unlisted=stays and not compared.is_complete,
                 )
                 may_be_apply = is_recreated or has_rivals or self._is_unmerged(compared, difference)
                 author = deletion if is_recreated else self._author(difference)
@@ -113,15 +111,6 @@ class Comparison:
             for edit in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
                 if not self._stays(compared, edit):
                     yield compared.shown(edit)
-
-    def has_unlisted_drift(self) -> bool:
-        """Whether a field was added to a resource whose declaration lists no fields."""
-        unlisting = (compared for compared in self._resources if not compared.is_complete)
-        return any(
-            self._stays(compared, difference) and self._knows_all_fields(compared)
-            for compared in unlisting
-            for difference in self._drift.get(compared.resource, {}).values()
-        )
 
     def _recreation(self, compared: Compared) -> tuple[bool, JournalledPlan | None]:
         """Return whether a declared topic with drift was deleted and created again, and the journalled deletion."""

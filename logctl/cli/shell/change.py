@@ -181,7 +181,9 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
         output.note("nothing was changed: this was a dry run")
     if run.plan.refusal:
         return exit_code_for(run.plan.refusal)
-    return Exit.CHANGES if flags.exit_code and run.plan.steps else Exit.DONE
+    has_drift = bool(run.plan.state_files and run.plan.state_files.drift)
+    is_reported = (flags.exit_code and run.plan.steps) or (flags.fails_on_drift and has_drift)
+    return Exit.CHANGES if is_reported else Exit.DONE
 
 
 def _shares_destination() -> bool:

@@ -18,3 +18,4 @@ class ChangeFlags(NamedTuple):
     confirmed: str | None = None
     command: str = ""
     verbose: bool = False
+    fails_on_drift: bool = False

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 
 import pytest
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
@@ -329,3 +330,39 @@ def test_another_tools_hotfix_of_a_topic_that_an_earlier_release_created_is_drif
     admin = AdminClient({"bootstrap.servers": address})
     admin.incremental_alter_configs([topic])[topic].result()
     state(job, "upgraded", "3d", owner="early", code=5)
+
+
+def declared_file(job, name, **fields):
+    path = job.home.parent / f"{name}.json"
+    path.write_text(json.dumps({"owner": name, "topics": [{"name": name, "partitions": 1, **fields}]}))
+    return path
+
+
+@pytest.mark.parametrize("fields", [{}, {"configs": {}}])
+def test_an_added_setting_is_counted_as_drift_and_its_printed_command_removes_it(bob, job, fields):
+    name = f"added{len(fields)}"
+    path = declared_file(job, name, **fields)
+    job("state", "apply", path, "-y")
+    hotfix(bob, name, "1h")
+    for choice in ((), *(("--on-drift", word) for word in ("keep", "refuse", "revert"))):
+        shown = job("state", "plan", path, "--prune", "--exit-code", *choice).out
+        assert "1 drift kept" in shown
+        assert "only by drift" in shown
+        document = job.json("state", "plan", path, "--fail-on-drift", *choice, code=3)
+        assert [entry["kind"] for entry in document["consequences"]] == ["drift-kept"]
+        assert len(document["warnings"]) == ("keep" not in choice)
+        applied = job("state", "apply", path, "--prune", "-y", *choice).err
+        assert "1 drift kept" in applied
+        assert (shown.count("drift is kept"), applied.count("drift is kept")) == (1, 1)
+    job(*shlex.split(re.findall("`logctl (state apply [^`]+)`", applied)[0]), "-y")
+    assert "already matches" in job("state", "plan", path, "--fail-on-drift").out
+
+
+def test_the_drift_check_fails_without_a_record_and_for_a_deleted_topic(bob, job):
+    path = declared_file(job, "nightly")
+    check = "state", "plan", path, "--fail-on-drift", "--on-drift", "keep"
+    assert "no apply of these files is recorded" in job(*check, code=1).err
+    job("state", "apply", path, "-y")
+    job(*check)
+    bob("topic", "delete", "nightly", "-y")
+    job(*check, code=3)

@@ -48,7 +48,7 @@ def verdict(declared, applied, present, *, unconfirmed=(), author=None, deletes=
         ("3", "1", "3", {}, ""),
         ("1", "1", None, {}, "drift"),
         ("2", None, "3", {}, "drift"),
-        (None, None, "3", {}, ""),
+        (None, None, "3", {}, "drift"),
         (None, None, "3", {"deletes": True}, "drift"),
         (None, "1", "1", {}, ""),
         (None, "1", "1", {"deletes": True}, "edit"),

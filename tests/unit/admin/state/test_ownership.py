@@ -219,7 +219,7 @@ def test_a_hotfix_of_a_setting_that_no_file_named_is_drift(site):
     for choice in ("keep", "refuse", None):
         plan = site.apply(A, on_drift=choice)
         assert ("already matches" in said(plan), plan.steps) == (False, ())
-        assert plan.state_files.drift or [entry.kind for entry in plan.state_files.consequences] == ["drift-kept"]
+        assert [drift.is_kept for drift in plan.state_files.drift] == [True]
     site.apply(write(A, "shop", {"t": {RETENTION: "10"}}), deletes=True)
     assert site.topics == {"t": {RETENTION: "60"}}
 
