@@ -12,8 +12,11 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy, copies_in
 from logctl.admin.copying.checks import known_settings
-from logctl.admin.copying.progress import remaining_copy
+from logctl.admin.copying.passed_records import superseded_warnings
+from logctl.admin.copying.progress import read_progress, remaining_copy
+from logctl.admin.copying.repeats import CopiedRecords, intervening_copies
 from logctl.admin.copying.rewriting import record_rewriter
+from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import (
     batch_records,
     committed_reader,
@@ -23,16 +26,17 @@ from logctl.admin.copying.source import (
     source_session,
 )
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.records.key_placement import partition_count, partitioner_choice, topic_layout
 from logctl.admin.records.placement_rule import KeyLayout, Placement, placement_doubt, returned_keys_doubt
 from logctl.admin.records.record_view import find_registry
 from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, UnexaminedRecords
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
 from logctl.client.admin.configs import broker_settings
+from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
-from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import Record
 
@@ -48,15 +52,19 @@ _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60
 
 
 class _Sample:
-    """The first selected records. By target, `oldest_ms` has the lowest timestamp, and `last` the timestamp and the
-    value's hash of each key's last record. `is_whole`: the sample has every record of the copy. `sources`: the source
-    partitions from which a key comes to a target partition. `is_outdated`: by selected key, whether the filters leave
-    out the key's last record. `splits_keys`: the filters can select some records of a key, and leave out others."""
+    """The first selected records.
+
+    By target, `oldest_ms` has the lowest timestamp, and `last` the timestamp and the value's hash of each key's last
+    record. `offsets`: by key, where that record lies in the source. `sources`: the source partitions from which a key
+    comes to a target partition. `is_outdated`: by selected key, whether the filters leave out the key's last record.
+    `is_whole`: the sample has every record of the copy. `splits_keys`: the filters can select some records of a key,
+    and leave out others."""
 
     def __init__(self, source: Session, copy: RecordCopy) -> None:
         self.count, self.is_whole = 0, False
         self.oldest_ms: dict[str, int] = {}
         self.last: dict[str, dict[bytes | None, tuple[int, int]]] = {name: {} for name in copy["targets"]}
+        self.offsets: dict[bytes | None, str] = {}
         self.sources: dict[tuple[bytes, TopicPartition], set[int]] = {}
         self.schemas: set[int | UUID] = set()
         self.unexamined = UnexaminedRecords()
@@ -78,6 +86,7 @@ class _Sample:
             for record, place in zip(map(rewrite, kept), destinations(copy, number, kept), strict=True):
                 if place:
                     self._add(place[0], record)
+                    self.offsets[record.key] = f"{number}:{record.offset}"
                     if record.key:
                         self.sources.setdefault((record.key, place), set()).add(number)
                     self.schemas.update(_schemas_of(record) if copy["source_cluster"] else ())
@@ -102,6 +111,8 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     for copy in map(remaining_copy, copies_in(plan)):
         settings = known_settings(session, copy["target_ids"])
         with source_session(session, copy["source_cluster"]) as source:
+            if read_progress(copy):
+                yield from _since_interruption(session, source, copy)
             sample = _Sample(source, copy)
             yield from _merged_keys(copy, sample, partition_count(source.cluster, copy["source"]))
             yield from _misplaced_keys(session, source, copy, sample)
@@ -138,6 +149,29 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             else:
                 values = {"retention.ms": str(_default_retention_ms(session))} | copy["new_settings"]
                 yield from _in_target(session, copy, name, values, sample)
+
+
+def _since_interruption(session: Session, source: Session, copy: RecordCopy) -> Iterator[Consequence]:
+    """Yield what other copies and loaded corrections mean for the rest of an interrupted copy."""
+    intervening = intervening_copies(session, copy)
+    if plans := [other["plan_id"] for other in intervening]:
+        message = f"this copy leaves out the records that {with_noun('plan', plans)} copied since its interruption"
+        yield note("copied-meanwhile", message, plans=plans)
+    if not (copy["to_origin"] and copy["spans"]):
+        return
+    spans = {number: (first, end) for number, first, end in copy["spans"]}
+    options = ConsumeOptions(partitions=tuple(spans), committed=True, spans=spans, timeout_s=source.timeout_s)
+    with suppress(OperationFailed):  # the remaining records are gone, which the run reports
+        selection = CopySelection(source, copy["source"], options, None)
+        copied = CopiedRecords(source, copy["source"], None, [*copy.get("leaves_out", ()), *intervening])
+        selection.scan(selection_of(source, copy), None, copied, finds_origins=True, skips_copied=True)
+        selection.forget_superseded(copy.get("superseded", ()))
+        given = copy["given"] | {"skip_superseded": False, "skip_copied": True}
+        if copy["given"].get("skip_superseded"):
+            given["stop"] = given.get("stop") or "end"  # another range, so that the command plans anew
+        for sentence in superseded_warnings(session, selection, given):
+            yield warning("dead-letters-superseded", sentence)
+    session.deadline.renew()
 
 
 def _in_target(
@@ -260,7 +294,11 @@ def _replaced_values(session: Session, copy: RecordCopy, name: str, sample: _Sam
     if keys := [key for key in is_newer if is_newer[key]]:
         amount = f"{'at least ' * (not is_whole)}{counted(len(keys), 'key')}"
         message = f"old values will replace newer values in the compacted topic {name}, for {amount}"
-        yield warning("newer-values-replaced", message, topic=name, keys=len(keys))
+        advice = (
+            f"the old values are at {join_names([sample.offsets[key] for key in keys], 10)} of topic {copy['source']}; "
+            "leave their keys out with --search 'not key = KEY'"
+        )
+        yield warning("newer-values-replaced", message, advice, topic=name, keys=len(keys))
     elif not is_whole:
         message = f"old values may replace newer values in the compacted topic {name}; not all keys could be compared"
         yield warning("newer-values-replaced", message, topic=name, keys=None)

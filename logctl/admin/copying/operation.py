@@ -34,18 +34,17 @@ from logctl.admin.copying.arguments import (
 )
 from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.origins import RecordOrigin
-from logctl.admin.copying.passed_records import passed_warnings
+from logctl.admin.copying.passed_records import passed_warnings, superseded_warnings
 from logctl.admin.copying.progress import read_progress
 from logctl.admin.copying.repeats import CopiedRecords, colleagues_warnings, earlier_copies
 from logctl.admin.copying.rewriting import header_lines, parse_assignments
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_selection, source_session
-from logctl.admin.copying.superseded import DeadLetter
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
-from logctl.admin.listings.wording import counted, join_names, with_noun
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.key_placement import copy_placement
 from logctl.admin.records.selection import RecordSelection
 from logctl.admin.restoring.interim import limit_of
@@ -267,7 +266,8 @@ class CopyRecords(NamedTuple):
         if selection.unrouted and not (selection.origins or self.group):
             raise OperationFailed("; ".join(selection.unrouted_sentences()), selection.unrouted_hint(session))
         warnings += [*selection.warnings, *selection.unrouted_sentences()]
-        warnings += [*self._superseded_warnings(session, selection), *self._redrive_warnings(session, selection)]
+        warnings += superseded_warnings(session, selection, self.given)
+        warnings += self._redrive_warnings(session, selection)
         names = [self.target] if self.target else sorted(selection.origins)
         if not selection.spans or (selection.count == 0 and not (self.group or selection.unexamined)):
             which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
@@ -299,28 +299,6 @@ class CopyRecords(NamedTuple):
         about = tuple(change.resource for change in (*plan.changes, *creation.changes))
         plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), warnings=(*warnings, *plan.warnings))
         return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
-
-    def _superseded_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
-        def listed(letters: Sequence[DeadLetter], noun: str) -> str:
-            places = join_names([f"{letter.partition}:{letter.offset}" for letter in letters], 5)
-            return f"{counted(len(letters), noun)} (at {places})"
-
-        if late := selection.late_corrections:
-            yield (
-                f"the uncorrected dead letter of {listed(late, 'correction')} has already gone back, and has not "
-                "failed again, so the application may process both"
-            )
-        if not (letters := selection.superseded_letters()):
-            return
-        finding = (
-            "another dead letter of the same original, which is corrected, is newer or has already gone back, "
-            f"supersedes {listed(letters, 'record')}"
-        )
-        if self.skips_superseded:
-            yield f"{finding}, which this copy leaves out"
-        else:
-            command = copy_command(session, self.given, skip_superseded=True, max_messages=None)
-            yield f"{finding}, which the origin would get too; to send only one of each, run `{command}`"
 
     def _repeat_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
         if not (count := selection.repeats.total()):

@@ -1,14 +1,15 @@
-"""Warns of the records that a copy's group moves past although they are not copied."""
+"""Warns of the records that a copy's group moves past uncopied, and of dead letters that should not go back."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.arguments import copy_command, offsets_text, with_offsets
 from logctl.admin.copying.selection import CopySelection
+from logctl.admin.copying.superseded import DeadLetter
 from logctl.admin.listings.wording import counted, join_names
 
 
@@ -36,3 +37,28 @@ def passed_warnings(
         if commands and not given.get("invert"):
             advice += f"; once a missing origin exists, send its records back with {join_names(commands)}"
         yield f"group {group} also moves past {counted(unrouted, 'record')} that cannot go back; {advice}"
+
+
+def superseded_warnings(session: Session, selection: CopySelection, given: dict[str, Any]) -> Iterator[str]:
+    """Yield the warnings for originals with several dead letters. `given`: the command's arguments."""
+
+    def listed(letters: Sequence[DeadLetter], noun: str) -> str:
+        places = join_names([f"{letter.partition}:{letter.offset}" for letter in letters], 5)
+        return f"{counted(len(letters), noun)} (at {places})"
+
+    if late := selection.late_corrections:
+        yield (
+            f"the uncorrected dead letter of {listed(late, 'correction')} has already gone back, and has not failed "
+            "again, so the application may process both"
+        )
+    if not (letters := selection.superseded_letters()):
+        return
+    finding = (
+        "another dead letter of the same original, which is corrected, is newer or has already gone back, "
+        f"supersedes {listed(letters, 'record')}"
+    )
+    if given.get("skip_superseded"):
+        yield f"{finding}, which this copy leaves out"
+    else:
+        command = copy_command(session, given, skip_superseded=True, max_messages=None)
+        yield f"{finding}, which the origin would get too; to send only one of each, run `{command}`"

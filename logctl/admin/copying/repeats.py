@@ -6,7 +6,7 @@ goes to one of its targets that has not been created again since.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -23,6 +23,7 @@ from logctl.common.errors import AccessDenied
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Resource, Topic
+    from logctl.admin.journal.history import JournalledPlan
     from logctl.wire.records import Record
 
 
@@ -30,12 +31,42 @@ def earlier_copies(
     session: Session, source_id: str, spans: Sequence[Sequence[int]], target: str | None
 ) -> list[EarlierCopy]:
     """Return the copies that have read some of these spans for the target, or with None for any origin."""
-    found = []
-    for record in plans_in(Journal(), session.cluster.cluster_id):
-        for step in record.document["steps"]:
-            is_same_source = step["action"] == COPY_ACTION and step["arguments"]["source_id"] == source_id
-            if is_same_source and (copy := _earlier_copy(record.plan_id, step["arguments"], spans, target)):
-                found.append(copy)
+    return _overlapping(session, _journalled_copies(session, source_id), spans, target)
+
+
+def intervening_copies(session: Session, copy: RecordCopy) -> list[EarlierCopy]:
+    """Return the other copies that have read some of a begun copy's spans, and have run since that copy began."""
+    journalled = _journalled_copies(session, copy["source_id"])
+    began = min((record.at for record, other in journalled if other["id"] == copy["id"]), default=None)
+    if began is None:
+        return []
+    others = [
+        (record, other) for record, other in journalled if other["id"] != copy["id"] and record.changed_at > began
+    ]
+    return _overlapping(session, others, copy["spans"], named_target(copy))
+
+
+def named_target(copy: RecordCopy) -> str | None:
+    """Return the copy's target; None for dead letters that go back."""
+    return None if copy["to_origin"] else next(iter(copy["targets"]))
+
+
+def _journalled_copies(session: Session, source_id: str) -> list[tuple[JournalledPlan, RecordCopy]]:
+    return [
+        (record, step["arguments"])
+        for record in plans_in(Journal(), session.cluster.cluster_id)
+        for step in record.document["steps"]
+        if step["action"] == COPY_ACTION and step["arguments"]["source_id"] == source_id
+    ]
+
+
+def _overlapping(
+    session: Session,
+    journalled: Iterable[tuple[JournalledPlan, RecordCopy]],
+    spans: Sequence[Sequence[int]],
+    target: str | None,
+) -> list[EarlierCopy]:
+    found = [copy for record, other in journalled if (copy := _earlier_copy(record.plan_id, other, spans, target))]
     present = _topic_ids(session, {name for copy in found for name in copy["target_ids"]})
     for copy in found:
         copy["target_ids"] = dict(copy["target_ids"].items() & present.items())

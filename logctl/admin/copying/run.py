@@ -23,6 +23,7 @@ from logctl.admin.changes.snapshot import BY_STEP
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import (
     NAME_PREFIX,
+    EarlierCopy,
     RecordCopy,
     copy_command,
     copy_resource,
@@ -35,11 +36,11 @@ from logctl.admin.copying.arguments import (
 )
 from logctl.admin.copying.checks import check_group, check_topics, known_settings
 from logctl.admin.copying.chunks import ChunkMaker, CopyChunk, RefusedRecord, UnexaminedRecord
-from logctl.admin.copying.progress import CopyProgress, read_progress, save_progress
-from logctl.admin.copying.repeats import CopiedRecords
+from logctl.admin.copying.progress import CopyProgress, read_progress, remaining_copy, save_progress
+from logctl.admin.copying.repeats import CopiedRecords, intervening_copies, named_target
 from logctl.admin.copying.source import committed_reader, refuse_cancelled, selection_of, source_session
 from logctl.admin.copying.writer import CopyWriter
-from logctl.admin.listings.wording import counted
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.selection import FORMAT_ADVICE, RecordSelection, UnexaminedRecords
 from logctl.admin.restoring.interim import limit_of
 from logctl.client.admin.groups import delete_group
@@ -85,6 +86,7 @@ class _CopyRun:
         self._expired: list[tuple[int, int, int]] = []
         self._transaction: TransactionalProducer | None = None
         self._selection: RecordSelection | None = None
+        self._intervening: list[EarlierCopy] = []
         self._count = 0
         self._age = Deadline(_COMMIT_S)
 
@@ -96,6 +98,8 @@ class _CopyRun:
             check_group(self._source, copy["group"])
         self._fence()
         self._read_positions()
+        if read_progress(copy):
+            self._intervening = intervening_copies(self._session, remaining_copy(copy))
         save_progress(copy, self._progress)
         earlier = self._total - self._left()
         try:
@@ -209,8 +213,8 @@ class _CopyRun:
         settings = known_settings(self._session, copy["targets"])
         limits = {name: limit_of(known.values, "max.message.bytes") for name, known in settings.items()}
         self._selection = selection_of(source, copy)
-        target, earlier = None if copy["to_origin"] else next(iter(copy["targets"])), copy.get("leaves_out")
-        copied = CopiedRecords(source, copy["source"], target, earlier) if earlier else None
+        earlier = [*copy.get("leaves_out", ()), *self._intervening]
+        copied = CopiedRecords(source, copy["source"], named_target(copy), earlier) if earlier else None
         maker = ChunkMaker(copy, self._selection, limits, writer.pace, copied)
         reader = committed_reader(
             source, copy["source"], [(number, self._committed[number], end) for number, end in ends.items()]
@@ -331,6 +335,8 @@ class _CopyRun:
             parts.append(f"earlier runs had finished {counted(earlier, 'offset')}")
             if copy["group"]:
                 parts.append("records written since the copy began wait for the next run")
+        if plans := [other["plan_id"] for other in self._intervening]:
+            parts.append(f"left out the records that {with_noun('plan', plans)} copied meanwhile")
         if any(copy["filters"].values()):
             searched = copy.get("searched") or "the filters"
             is_empty = not (self._count or earlier)

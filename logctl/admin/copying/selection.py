@@ -201,6 +201,11 @@ class CopySelection:
         self.origins.subtract(letter.origin for letter in letters)
         return [[letter.partition, letter.offset] for letter in letters]
 
+    def forget_superseded(self, places: Iterable[Sequence[int]]) -> None:
+        """Forget the superseded dead letters that a plan already leaves out, by partition and offset."""
+        known = {tuple(place) for place in places}
+        self._superseded = [letter for letter in self._superseded if (letter.partition, letter.offset) not in known]
+
     def superseded_letters(self) -> list[DeadLetter]:
         return [letter for letter in self._superseded if letter.origin in self.origins]
 

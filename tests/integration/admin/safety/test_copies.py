@@ -300,3 +300,33 @@ def dead_letters(logctl, words):
         headers = [(f"__connect.errors.{name}", text.encode()) for name, text in fields.items()]
         letters.append(Stored(0, b"key", value.encode(), headers, FAILED_MS))
     return letters
+
+
+@pytest.mark.parametrize("resume", [f"{COPY} -y", "audit resume {plan_id} -y"])
+@pytest.mark.parametrize("meanwhile", ["--grep 1[89]", ""])
+def test_a_continued_copy_leaves_out_what_was_copied_meanwhile(logctl, interrupt, copied, resume, meanwhile):
+    interrupt(f"{COPY} -y")
+    plan_id = logctl.plan_id
+    before = copied()
+    logctl(f"{COPY} {meanwhile} --skip-copied -y")
+    assert len(copied()) > len(before)
+    assert "copied meanwhile" in logctl(resume.format(plan_id=plan_id)).err
+    assert copied() == list(range(20))
+
+
+@pytest.mark.parametrize("options", ["", "--skip-superseded"])
+def test_a_continued_redrive_warns_of_a_correction_that_was_loaded_meanwhile(
+    logctl, fill, copied, monkeypatch, options
+):
+    def interrupted_store(*given):
+        raise KeyboardInterrupt
+
+    fill(dead_letters(logctl, "1@7 2@8"))
+    line = f"record copy @ --to-origin --group @ {options}"
+    with monkeypatch.context() as patched:
+        patched.setattr(run._CopyRun, "_store", interrupted_store)
+        logctl(f"{line} -y", 130)
+    fill(dead_letters(logctl, "3@8"))
+    preview = logctl(f"{line} --dry-run")
+    logctl(re.search(r"one of each, run `logctl (.*?)`", " ".join((preview.out + preview.err).split()))[1] + " -y")
+    assert copied() == [1, 3]
