@@ -1,11 +1,14 @@
-"""Advice for a search without a match, where the search was probably meant in another way. Pure."""
+"""Advice for a search that was probably meant in another way. Pure."""
 
 from __future__ import annotations
 
 import json
 import re
+from typing import Final
 
-from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Term, TextTerm
+from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Term, TextTerm, simple_terms
+
+_FIELD_TEXT: Final = re.compile(r'"([A-Za-z_]\w*)"\s*:\s*(-?[\d.]+|"[^"\\]*"|false)')
 
 
 def exact_term(field: str, value: str) -> str:
@@ -27,6 +30,22 @@ def hint_for(term: Term) -> str:
         return ""
     if term.sign == "=" and re.fullmatch(r"\d{4}-\d\d-\d\d", term.operand):
         return f"for any time of that day, search for {term.name}={term.operand}*"
+    return ""
+
+
+def field_note(tree: Term | None, *, has_matches: bool) -> str:
+    """Return the note for a JSON field that is searched as text, or ''. The text of a number also begins longer
+    numbers, and a schema may print a value in another way, or omit it."""
+    for term in simple_terms(tree):
+        if isinstance(term, TextTerm) and (found := _FIELD_TEXT.fullmatch(term.text.strip())):
+            name, value = found.groups()
+            is_whole = not value[-1].isdigit()
+            if not (is_whole and has_matches):
+                effect = "misses" if is_whole else "also finds longer numbers, and misses"
+                return (
+                    f"this text {effect} values that a schema prints in another way; to compare the field, search for "
+                    f"$..{name} = {value}"
+                )
     return ""
 
 

@@ -18,6 +18,7 @@ from logctl.admin.records.missing_fields import FieldSample
 from logctl.admin.records.number_headers import readable_header
 from logctl.admin.records.record_fields import parse_field
 from logctl.admin.records.search import parse_search
+from logctl.admin.records.search_hints import field_note
 from logctl.admin.records.search_terms import FieldTerm, RegexTerm, Term, TextTerm, simple_terms
 from logctl.admin.records.text import DecodedJson, Undecodable
 
@@ -98,7 +99,8 @@ class RecordSelection:
     def result_notes(self, has_matches: bool) -> list[str]:
         """Return the sentences that qualify the result of a finished search."""
         advice = self._sample.negation_advice() if has_matches else self.no_match_advice()
-        return list(filter(None, (self.mask_note, advice, *self._sample.partial_field_notes())))
+        of_text = field_note(self.tree, has_matches=has_matches)
+        return list(filter(None, (self.mask_note, advice, of_text, *self._sample.partial_field_notes())))
 
     def _keep_sampling(self, keep: Keep, record: Record) -> bool:
         self._sample.offer(record)

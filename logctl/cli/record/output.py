@@ -81,6 +81,11 @@ def topic_forms(session: Session) -> Callable[[str], Forms]:
     return lambda topic: formats_of(topic, rules)
 
 
+def _looks_encoded(value: bytes | None) -> bool:
+    """Whether a stored value begins with a schema id. A small number of eight bytes does too."""
+    return type(value) is bytes and len(value) not in (5, 8) and value[:2] == b"\0\0" and any(value[2:5])
+
+
 def _no_record(record: object) -> bool:
     return False
 
@@ -101,6 +106,7 @@ class Search:
         self._counts_all = is_count and options.keep is _no_record
         self._is_export = printed.is_export and not is_count
         self._has_warned_of_aborted = False
+        self._may_advise_decoding = not is_count and sys.stdout.isatty()
         self._awaits_masked = self._is_export and printed.decoding is not None
         self._aborts = None
         if not options.committed:
@@ -135,6 +141,11 @@ class Search:
         for warning in self._decoding.warnings(event) if self._decoding else ():
             self.clear()
             output.warn(warning)
+        if self._may_advise_decoding and event.records:
+            self._may_advise_decoding = False
+            if _looks_encoded(event.records[0].value):
+                self.clear()
+                output.note("the values seem to have a schema id; --decode prints them as JSON")
         if self._awaits_masked and any(isinstance(record, MaskedRecord) for record in event.records):
             self._awaits_masked = False
             self.clear()

@@ -94,3 +94,12 @@ def test_a_field_of_a_small_topic_behind_a_large_topic_is_not_called_missing():
         for offset in range(count):
             selection.selected(topic, Record(offset, 0, None, value, ()))
     assert selection.no_match_advice() == ""
+
+
+@pytest.mark.parametrize(
+    ("search", "has_matches", "meant"),
+    [('"id": 13', True, "$..id = 13"), ('"state":"NEW"', False, '$..state = "NEW"'), ('"state":"NEW"', True, None)],
+)
+def test_a_field_that_is_searched_as_text_names_its_comparison(search, has_matches, meant):
+    notes = selection_of(search).result_notes(has_matches)
+    assert [note.rpartition("search for ")[2] for note in notes] == ([meant] if meant else [])
