@@ -196,14 +196,9 @@ def plan_command(
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
     from logctl.common.collector import collector_paused
-    from logctl.common.errors import AccessDenied
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))
     operation = operation._replace(needs_passwords=False, checks_drift=fail_on_drift)
     flags = ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose, fails_on_drift=fail_on_drift)
-    try:
-        with collector_paused():
-            return change(session, operation, flags)
-    except AccessDenied as error:
-        operation.explain_denial(error, session)
-        raise
+    with collector_paused():
+        return change(session, operation, flags)

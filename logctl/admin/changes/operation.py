@@ -133,7 +133,7 @@ class Plan(NamedTuple):
     is_taken_over: bool = False
     """The plan rests on journal entries of another machine, so it is always shown and confirmed."""
     refusal: LogctlError | None = None
-    """Why a part of the request is left out. It gives a dry run its exit code, and is not stored."""
+    """Why a part of the request is left out. It gives a dry run or an undo its exit code, and is not stored."""
     needs_confirmation: bool = False
     """The operator may not have meant this plan, so it is confirmed even if its steps are safe; not stored."""
     state_files: StateFiles | None = None

@@ -44,8 +44,9 @@ from logctl.admin.journal.recorded_clusters import made_on_copy, refuse_other_cl
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.tier_undo import without_lower_retention
 from logctl.admin.journal.unrecorded import unrecorded_settings
+from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.plugins import hooks
-from logctl.common.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.errors import OperationFailed, PartialFailure, StalePlan, UsageError
 
 
 class UndoPlan(NamedTuple):
@@ -83,11 +84,12 @@ class UndoPlan(NamedTuple):
             settings = {
                 entity: snapshot.settings[entity] for entity in snapshot.settings.keys() & claimed.wants.settings
             }
-            due = self._reversed(claimed, snapshot._replace(settings=settings))
+            due = self._without_restores(claimed, snapshot._replace(settings=settings))
             undo, _ = reviewed(record, due, snapshot)
         undo = undo._replace(
             title=f"{undo.title}, to undo {record.plan_id}",
             undoes=record.plan_id,
+            refusal=due.refusal,
             warnings=(*undo.warnings, *due.not_undone),
             not_undone=(*undo.not_undone, *due.not_undone),
             notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
@@ -103,14 +105,51 @@ class UndoPlan(NamedTuple):
             try:
                 yield
             except OnlyListed as error:
-                steps = (step for number, step in enumerate(self.record.plan().steps) if number in self.record.done)
+                steps = self._sent_steps(self.record.plan())
                 if saved_hint := self._saved_hint(steps):
-                    error.hint = f"{saved_hint}; or {error.hint}"
+                    error.hint = f"{saved_hint}{self._other_steps_hint(steps)}; or {error.hint}"
                 raise
+
+    def _sent_steps(self, plan: Plan) -> list[Step]:
+        """Return the steps that may have changed something, also those whose outcome the journal lacks."""
+        return [step for number, step in enumerate(plan.steps) if _may_have_effect(step, self.record.step(number))]
+
+    def _other_steps_hint(self, steps: Iterable[Step]) -> str:
+        """Return a clause about the steps that a restore leaves in effect, or '' if there are none."""
+        others = [
+            f"{action_facts(step.action).text} ({join_names(step.about)})"
+            for step in steps
+            if not _deletes_records(step)
+        ]
+        remedy = "revert the state files and apply them" if self.record.is_of_state_files else "use their own commands"
+        return f"; the other steps stay in effect: {', '.join(others)}; to take them back, {remedy}" if others else ""
+
+    def _without_restores(self, claimed: Plan, snapshot: Snapshot) -> Plan:
+        """Return the undo of another machine's plan, which leaves out the saved topics and names their restores. The
+        plan may be forged, so no store of its choice is read. Raises OperationFailed if only those topics are left."""
+        saved = [step for step in self._sent_steps(claimed) if step.action == "topic.delete" and _saves(step)]
+        topics = {Resource("topic", step.arguments["name"]) for step in saved}
+        changes = tuple(change for change in claimed.changes if change.resource not in topics)
+        reasons = [(step, reason) for step in saved if (reason := _restore_reason(step, snapshot))]
+        hint = self._saved_hint(step for step, _ in reasons)
+        try:
+            undo = self._reversed(claimed._replace(changes=changes), snapshot)
+        except (OperationFailed, StalePlan) as error:
+            error.hint = "; ".join(filter(None, (error.hint, hint)))
+            raise
+        if reasons and not undo.steps:
+            message = f"plan {self.record.plan_id} cannot be undone: {'; '.join(reason for _, reason in reasons)}"
+            raise OperationFailed(message, hint)
+        left_out = ("; ".join(filter(None, (reason, self._saved_hint([step])))) for step, reason in reasons)
+        if missing := [step for step in saved if step.arguments["name"] not in snapshot.topics]:
+            names = with_noun("topic", [step.arguments["name"] for step in missing])
+            message = f"plan {self.record.plan_id} is undone only in part, because only a restore brings back {names}"
+            undo = undo._replace(refusal=PartialFailure(message, [], self._saved_hint(missing)))
+        return undo._replace(not_undone=(*left_out, *undo.not_undone))
 
     def _saved_hint(self, steps: Iterable[Step]) -> str:
         """Return how a backup brings back the records that the steps deleted, or '' if no backup can."""
-        deleting = [step for step in steps if _saves(step) or step.action == "topic.delete"]
+        deleting = [step for step in steps if _deletes_records(step)]
         backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if deleting else []
         return "; ".join(backup.restore_hint(deleting, self.target, self.backup_store) for backup in backups)
 
@@ -216,6 +255,21 @@ class UndoPlan(NamedTuple):
 def _saves(step: Step) -> bool:
     """Return whether the step saves records before it deletes them, here or on another machine."""
     return SAVE_FIRST in step.arguments or bool(step.arguments.get(AUTHOR_SAVES))
+
+
+def _deletes_records(step: Step) -> bool:
+    """Return whether the step deletes records that a backup may have."""
+    return _saves(step) or step.action == "topic.delete"
+
+
+def _restore_reason(deletion: Step, snapshot: Snapshot) -> str:
+    """Return why another machine's deletion of a saved topic needs a restore; '' if the topic was not deleted."""
+    topic = Resource("topic", deletion.arguments["name"])
+    if (seen := state_of(snapshot, topic)) is None:
+        return f"{topic} was saved and deleted on another machine, so only a restore brings it back"
+    if seen["id"] != deletion.arguments.get("id", seen["id"]):
+        return f"{topic} was deleted and exists again, with its saved records only if it was restored"
+    return ""
 
 
 def _restorable(change: Change) -> Change:

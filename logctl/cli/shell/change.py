@@ -27,7 +27,15 @@ from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
 from logctl.cli.shell.progress import Account
 from logctl.cli.shell.signals import termination_as_interrupt
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, StalePlan, Unreachable, UsageError
+from logctl.common.errors import (
+    AccessDenied,
+    DeadlineExceeded,
+    LogctlError,
+    OperationFailed,
+    StalePlan,
+    Unreachable,
+    UsageError,
+)
 from logctl.common.files.sizes import OUTPUT_MAX_BYTES, OUTPUT_VALUES_MAX, VALUES_MAX
 from logctl.common.system import console
 
@@ -53,6 +61,13 @@ class _HasOptionalPart(Protocol):
     def unconfirmed(self) -> Unresolved: ...
 
 
+@runtime_checkable
+class _ExplainsDenial(Protocol):
+    """A change that can name all rights that the user lacks, after the cluster has refused one request."""
+
+    def explain_denial(self, error: AccessDenied, session: Session) -> None: ...
+
+
 def change(session: Session, operation: Operation | Unresolved, flags: ChangeFlags) -> int:
     """Plan the operation and carry it out as the flags say; returns the exit code."""
     if isinstance(operation, _OffersChoices):
@@ -64,7 +79,12 @@ def change(session: Session, operation: Operation | Unresolved, flags: ChangeFla
         return _preview(first, flags) if flags.dry_run else _repeat(first, operation, flags)
     if isinstance(operation, _HasOptionalPart) and not (flags.yes or flags.confirmed or flags.dry_run or can_ask()):
         operation = operation.unconfirmed()
-    return carry_out(plan_or_continue(session, operation, Origin(flags.command)), flags)
+    try:
+        return carry_out(plan_or_continue(session, operation, Origin(flags.command)), flags)
+    except AccessDenied as error:
+        if isinstance(operation, _ExplainsDenial):
+            operation.explain_denial(error, session)
+        raise
 
 
 @termination_as_interrupt()
@@ -126,7 +146,10 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     if not run.plan.steps:
         return _nothing_to_do(account, flags)
     _sum_up(run.plan)
-    account.report(flags.form)
+    left_out = run.plan.refusal if run.plan.undoes else None
+    account.report(flags.form, left_out)
+    if left_out:
+        raise left_out
     return Exit.DONE
 
 

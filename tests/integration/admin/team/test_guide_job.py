@@ -304,6 +304,13 @@ def test_a_leaked_password_does_not_write_again(team, state_file, user, withdraw
     assert team.write_error(user) is None
 
 
+@pytest.mark.parametrize("verb", ["plan", "apply -y"])
+def test_a_denied_command_names_the_missing_rights(team, state_file, verb):
+    state_file.write_text("owner: limits\nquotas: [{user: web, limits: {producer_byte_rate: 1000}}]\n")
+    command = PLAIN_APPLY.replace(" -y", "").replace("state apply", f"state {verb}")
+    assert "ask an administrator for `logctl acl grant" in team.job("topics-job", [command], code=8)
+
+
 def test_a_plan_reads_the_journal_only_if_a_setting_may_be_temporary(team, state_file, monkeypatch):
     def reads_journal(user):
         places.clear()
