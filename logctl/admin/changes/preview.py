@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, Urgency
 from logctl.admin.changes.drift import EXISTENCE
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step
 from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
@@ -204,8 +204,11 @@ def _is_absent(state: Mapping[str, Any] | None) -> bool:
 
 
 def _only_deletes_described_topics(plan: Plan) -> bool:
-    """Return whether the plan has several steps, each of which deletes a topic that a consequence names."""
-    return 1 < len(plan.steps) == sum(entry.kind == "topic-deleted" for entry in plan.consequences or ())
+    """Return whether the plan has several steps, each of which only deletes a topic that a consequence names."""
+    saves_topics = any(SAVE_FIRST in step.arguments for step in plan.steps)
+    return not saves_topics and 1 < len(plan.steps) == sum(
+        entry.kind == "topic-deleted" for entry in plan.consequences or ()
+    )
 
 
 def note_sentences(plan: Plan) -> list[str]:
