@@ -54,5 +54,7 @@ class Difference(NamedTuple):
     """The plan leaves this drift. The plan reverts all other drift."""
     is_recreated: bool = False
     """The topic was deleted and created again since the last apply. `author` has deleted the topic."""
+    is_restored: bool = False
+    """A restore has created the topic, with fewer partitions than were applied."""
     is_unmerged: bool = False
     """An apply from outside the default branch has made the difference."""

@@ -75,6 +75,11 @@ class Authors:
         record, exists = self._last_changes.get((resource, EXISTENCE), (None, None))
         return None if exists else record
 
+    def has_restored(self, topic: Resource, topic_id: str) -> bool:
+        """Return whether a journalled restore has created the topic with this id."""
+        restore, _ = self._last_changes.get((topic, _RESTORE), (None, None))
+        return restore is not None and (restore.verified.get(topic) or {}).get("id") == topic_id
+
     def is_earlier_hotfix(self, difference: Difference) -> bool:
         """Return whether release 0.6.0 would protect the present value. A resource's creation counts only if that
         release has applied the owner's files, because otherwise the files are probably an edited export."""

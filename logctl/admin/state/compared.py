@@ -48,6 +48,7 @@ class Compared(NamedTuple):
     masked: Collection[str] = ()
     """The fields whose values must not be shown."""
     replaces_password: bool = False
+    topic_id: str = ""
 
     def shown(self, difference: Difference) -> Difference:
         """Return the difference as a plan may show it."""
@@ -62,6 +63,7 @@ def compared_resources(declared: Declared, snapshot: Snapshot, temporary: Tempor
     for item in declared.items:
         values: Values
         keeping: Callable[[Values], object]
+        topic_id = ""
         match wanted := item.wanted:
             case DeclaredTopic(is_skipped=False):
                 topic = snapshot.topics.get(wanted.name)
@@ -69,6 +71,7 @@ def compared_resources(declared: Declared, snapshot: Snapshot, temporary: Tempor
                     continue  # its restore or deletion is unfinished
                 kind, values, present = "topic", _declared_topic(wanted, topic), _topic_values(topic, temporary)
                 is_complete, keeping = wanted.configs is not None, partial(_kept_topic, wanted)
+                topic_id = topic.id_text if topic else ""
             case DeclaredQuota():
                 kind, values, present = (
                     "quota",
@@ -86,7 +89,8 @@ def compared_resources(declared: Declared, snapshot: Snapshot, temporary: Tempor
                     present = _EXISTS if wanted in rules else {}
                     yield Compared(Resource("acl", str(wanted)), item.owner, _EXISTS, present, item=item)
                 continue
-        yield Compared(Resource(kind, str(wanted)), item.owner, values, present, is_complete, item, keeping)
+        resource = Resource(kind, str(wanted))
+        yield Compared(resource, item.owner, values, present, is_complete, item, keeping, topic_id=topic_id)
 
 
 def undeclared_resources(

@@ -44,6 +44,8 @@ def drift_sentence(drift: Difference) -> str:
     who = by_whom(author) if author else "outside the files"
     if drift.is_recreated:
         who = "when the topic was deleted and created again"
+    elif drift.is_restored:
+        who = f"when it was restored from a backup{f' {who}' if author else ''}"
     wanted = f"; the file has {field}={declared}" if declared and field != EXISTENCE and resource.kind != "user" else ""
     return with_units(f"{text} {who}{wanted}")
 
@@ -84,6 +86,8 @@ def kept_warning(drift: Difference, on_drift: str | None = OnDrift.KEEP, command
         advice = ""  # `lost_topics.py` advises once for the topic
     elif _has_added_partitions(drift):
         advice = f"partitions cannot be removed, so {_adoption(drift)}"
+    elif drift.is_restored:
+        advice = f"to add the missing partitions, add {option}"
     elif is_dropped:
         advice = f"to remove it all the same, add {option}"
     elif drift.is_added and on_drift != OnDrift.KEEP:

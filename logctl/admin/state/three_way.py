@@ -18,7 +18,7 @@ Where two owners declare a resource, the newcomer's first apply is an edit. From
 the owner that did not apply last. Keeping that drift records the declared value, so the difference stays drift.
 
 A topic was deleted and created again if it has fewer partitions than were applied, or if the journal has its deletion
-after the last apply.
+after the last apply. Its records are not lost if a restore has created the topic.
 """
 
 from __future__ import annotations
@@ -79,6 +79,8 @@ class Comparison:
         """Yield all drift, with the authors that the journal has."""
         for compared in self._resources:
             is_recreated, deletion = self._recreation(compared)
+            is_restored = is_recreated and self._is_restored(compared)
+            is_recreated = is_recreated and not is_restored
             has_rivals = applied_name(compared.resource) in self._last.rivals
             for difference in self._drift.get(compared.resource, {}).values():
                 stays = self._stays(compared, difference)
@@ -87,6 +89,7 @@ class Comparison:
                 difference = difference._replace(
                     is_edited=self._is_edited(compared, difference) and not self._is_overruled(compared),
                     is_recreated=is_recreated,
+                    is_restored=is_restored and difference.field == "partitions",
                     is_added=stays,
                     is_unmerged=self._is_unmerged(compared, difference),
                 )
@@ -126,6 +129,9 @@ class Comparison:
             return False, None  # with rivals, the recorded count may never have been applied
         present, applied = (as_integer(values.get("partitions") or "0") for values in (compared.present, entry.values))
         return (present or 0) < (applied or 0), None
+
+    def _is_restored(self, compared: Compared) -> bool:
+        return self._authors is not None and self._authors.has_restored(compared.resource, compared.topic_id)
 
     def _is_overruled(self, compared: Compared) -> bool:
         rivals = self._last.rivals.get(applied_name(compared.resource))

@@ -1,5 +1,6 @@
 """A job without a context saves the topics that it deletes, and a colleague gets their records back."""
 
+import json
 import re
 import shlex
 
@@ -10,6 +11,7 @@ from support.clusters.node import running_node
 from support.team import Operator
 
 from logctl.admin.configs.closing_marker import marked
+from logctl.services.backup.admin import deletions
 
 VARIABLE = "LOGCTL_BACKUP_STORE"
 
@@ -46,7 +48,7 @@ def printed_restore(text):
 def test_a_colleague_restores_the_deleted_topic_and_not_its_successor(node, job, store, tmp_path):
     colleague = Operator(node.address, tmp_path / "colleague")
     job.env[VARIABLE] = store
-    apply(job, "ship", "old")
+    apply(job, "ship", "old", "new")
     job("record", "produce", "ship.old", stdin=b"a\n")
     job("backup", "create", "--topic", "ship.old")
     job("record", "produce", "ship.old", stdin=b"b\n")
@@ -195,3 +197,81 @@ def test_the_restore_is_that_of_the_declared_topic_and_not_of_an_accidental_one(
     assert sorted(job("record", "consume", f"{name}.old").out.split()) == ["a", "d"][: 1 + is_adopted]
     assert "(2 records, 1 partition)" in " ".join((result.out + result.err).split())
     assert not printed_restores(job("state", "plan", path))
+
+
+def pruning(job, owner, verb, *options, code=0, **sections):
+    path = job.home.parent / f"{owner}.json"
+    path.write_text(json.dumps({"owner": owner, **sections}))
+    return job("state", verb, path, "--prune", "--on-drift", "keep", *options, code=code)
+
+
+def topics(*names):
+    return [{"name": name, "partitions": 1} for name in names]
+
+
+@pytest.mark.parametrize("restores_first", [False, True])
+def test_a_colleague_undoes_the_other_steps_of_a_deletion(node, job, store, tmp_path, restores_first):
+    colleague, name = Operator(node.address, tmp_path / "colleague"), f"mixed{int(restores_first)}"
+    job.env[VARIABLE] = colleague.env[VARIABLE] = store
+    quotas = [{"user": name, "limits": {"producer_byte_rate": 1000}}]
+    pruning(job, name, "apply", "-y", topics=topics(name))
+    job("record", "produce", name, stdin=b"a\n")
+    pruning(job, name, "apply", "-y", quotas=quotas)
+    undo = "audit", "undo", job.json("audit", "list")["plans"][-1]["name"]
+    [restore] = printed_restores(colleague(*undo, "--dry-run", code=None))
+    if restores_first:
+        colleague(*restore, "-y")
+    assert printed_restores(colleague(*undo, "-y", code=0 if restores_first else 4)) == [restore]
+    assert name not in colleague("quota", "list").out
+    colleague(*restore, "-y")
+    assert colleague("record", "consume", name).out.split() == ["a"]
+
+
+def test_the_undo_of_a_cancelled_job_names_each_deleted_topic(node, job, store, tmp_path, monkeypatch):
+    colleague = Operator(node.address, tmp_path / "colleague")
+    job.env[VARIABLE] = colleague.env[VARIABLE] = store
+    pruning(job, "cut", "apply", "-y", topics=topics("cut.0", "cut.1", "cut.2", "cut.3"))
+
+    def interrupt_after_deletion(cluster, name):
+        if name == "cut.2":
+            raise KeyboardInterrupt
+
+    monkeypatch.setattr(deletions, "forget_seal", interrupt_after_deletion)
+    pruning(job, "cut", "apply", "-y", topics=topics("cut.0"), code=130)
+    refused = colleague("audit", "undo", job.json("audit", "list")["plans"][-1]["name"], "-y", code=1)
+    assert [words[words.index("--topic") + 1] for words in printed_restores(refused)] == ["cut.1", "cut.2"]
+
+
+def test_a_plan_that_deletes_several_topics_names_their_store(job, store):
+    job.env[VARIABLE] = store
+    pruning(job, "many", "apply", "-y", topics=topics("many.0", "many.1", "many.2"))
+    shown = pruning(job, "many", "plan", topics=topics("many.0")).out
+    assert re.findall(rf"save topic (\S+) .* in file://{re.escape(store)}", shown) == ["many.1", "many.2"]
+
+
+def test_a_restored_topic_with_fewer_partitions_needs_no_other_restore(node, job, store):
+    job.env[VARIABLE], grown = store, [{"name": "grown", "partitions": 2}]
+    client = admin.AdminClient({"bootstrap.servers": node.address})
+    pruning(job, "grown", "apply", "-y", topics=topics("grown"))
+    job("backup", "create", "--topic", "grown")
+    pruning(job, "grown", "apply", "-y", topics=grown)
+    client.delete_topics(["grown"])["grown"].result(30)
+    job("backup", "restore", "--topic", "grown", "-y")
+    result = pruning(job, "grown", "apply", "-y", topics=grown)
+    assert not printed_restores(result)
+    assert "restored from a backup" in result.err
+    assert "--revert-drift topic/grown" in result.err
+    client.delete_topics(["grown"])["grown"].result(30)
+    client.create_topics([admin.NewTopic("grown", 1)])["grown"].result(30)
+    assert "perhaps by a producer" in pruning(job, "grown", "plan", topics=grown).out
+
+
+def test_the_refusal_of_a_plan_that_is_only_listed_names_its_other_steps(node, job, store, tmp_path, monkeypatch):
+    colleague = Operator(node.address, tmp_path / "colleague")
+    job.env[VARIABLE] = colleague.env[VARIABLE] = store
+    pruning(job, "listed", "apply", "-y", topics=topics("listed.old"))
+    pruning(job, "listed", "apply", "-y", topics=topics("listed.new"))
+    monkeypatch.setattr("logctl.admin.journal.review.can_take_over", lambda document: False)
+    refused = colleague("audit", "undo", job.json("audit", "list")["plans"][-1]["name"], "-y", code=1)
+    assert "--topic listed.old" in refused.err
+    assert "(topic listed.new); to take them back, revert the state files" in refused.err
