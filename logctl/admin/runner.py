@@ -171,6 +171,10 @@ class ChangeRun:
         for kind in plan_kinds(self.plan):
             if kind.after_success:
                 kind.after_success(self.plan, self.session)
+        if undone_id := self.origin.undoes or self.plan.undoes:
+            from logctl.admin.state.pruned import restore_pruned_records
+
+            restore_pruned_records(self.session.cluster, self.whole_plan, undone_id)
         if may_be_shared(self.session.cluster):
             from logctl.admin.team.closing import close_settled
 

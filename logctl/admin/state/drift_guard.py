@@ -20,6 +20,7 @@ from logctl.admin.state.authors import Authors, store_earlier_adoptions
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.drift_text import edit_row, kept_warning, refusal, reverted_warning
 from logctl.admin.state.lost_topics import recreation_warnings
+from logctl.admin.state.pruned import keep_pruned_records
 from logctl.admin.state.remarks import refused_if_outdated
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
@@ -149,6 +150,7 @@ def _store(plan: Plan, session: Session, *, has_succeeded: bool) -> None:
         if entries:
             APPLIED.add(cluster, entries)
         if has_succeeded and files.forgotten:
+            keep_pruned_records(cluster, plan, files.forgotten)
             APPLIED.remove(cluster, files.forgotten)
     except (LogctlError, TypeError, ValueError) as error:
         reason = error.message if isinstance(error, LogctlError) else "the saved plan was edited"

@@ -366,3 +366,27 @@ def test_the_drift_check_fails_without_a_record_and_for_a_deleted_topic(bob, job
     job(*check)
     bob("topic", "delete", "nightly", "-y")
     job(*check, code=3)
+
+
+@pytest.mark.parametrize("section", ["acls", "quotas"])
+def test_the_undo_of_a_removal_is_drift(bob, job, section):
+    name = f"revived-{section}"
+    entries = {
+        "acls": {"principal": f"User:{name}", "operation": "read", "resource_type": "topic", "resource_name": name},
+        "quotas": {"user": name, "limits": {"producer_byte_rate": 1000}},
+    }
+    path = declared_file(job, name)
+    path.write_text(json.dumps({**json.loads(path.read_text()), section: [entries[section]]}))
+    apply = "state", "apply", path, "--prune", "--on-drift", "keep", "-y"
+    check = "state", "plan", path, "--prune", "--fail-on-drift"
+    job(*apply)
+    declared_file(job, name)
+    job(*apply)
+    job(*check)
+    bob("audit", "undo", newest(bob)["name"], "-y")
+    for _ in range(2):
+        assert "to adopt it, add `- {" in job(*apply).err
+    job(*check, code=3)
+    job(*apply, "--revert-drift", f"*{name}*")
+    assert name not in bob(section[:-1], "list").out
+    job(*check)
