@@ -165,6 +165,8 @@ class ChangeRun:
                 raise Cancelled("the operation was cancelled; nothing was changed") from error
             raise
         self.conclude()
+        if self.plan.undoes and self.plan.refusal:
+            raise self.plan.refusal  # the undo has left a part out
 
     def conclude(self) -> None:
         """Record a success, also of a plan without steps, and close the team's work that the success has settled."""

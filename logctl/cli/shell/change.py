@@ -146,10 +146,7 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     if not run.plan.steps:
         return _nothing_to_do(account, flags)
     _sum_up(run.plan)
-    left_out = run.plan.refusal if run.plan.undoes else None
-    account.report(flags.form, left_out)
-    if left_out:
-        raise left_out
+    account.report(flags.form)
     return Exit.DONE
 
 
