@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import json
 import os
+import re
 from contextlib import closing
 
 import pytest
@@ -525,3 +526,43 @@ def test_acls_are_restored_only_on_request(tmp_path):
         assert "User:ann" not in run("acl list")
         run(f"backup restore --store {tmp_path} --as copy --acls -y")
         assert "User:ann" in run("acl list")
+
+
+@pytest.mark.parametrize("has_other_topic", [False, True])
+def test_the_commands_of_an_erasure_remove_the_value_from_the_store(site, has_other_topic):
+    topic = f"{site.topic}-people"
+    regular = f"backup create --topic {topic} --topic {site.topic if has_other_topic else topic}"
+    site.run(f"topic create {topic} --config cleanup.policy=compact")
+    site.run(f"record produce {topic} -K :", stdin="ann:Rosenweg\nbob:Gasse\n")
+    site.run(regular)
+    report = site.run(f"playbook run erase-key -p topic={topic} -p key=ann -y")
+    assert "later points inherit" in report
+    assert ("your regular backup" in report) == has_other_topic
+    full, prune = re.findall(r"`logctl (backup (?:create|prune) .*?)`", report)
+    site.run(full)
+    site.run(regular)
+    assert "last backup" not in site.run(f"{prune} -y")
+    saved = b"".join(path.read_bytes() for path in site.objects("data"))
+    assert (b"Rosenweg" in saved, b"Gasse" in saved) == (False, True)
+
+
+def test_the_result_says_that_hidden_groups_and_topics_are_left_out(tmp_path):
+    authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    settings = {"authorizer.class.name": authorizer, "allow.everyone.if.no.acl.found": "true"}
+    with running_node(tmp_path, settings) as node:
+
+        def run(line):
+            done = run_in_process(*line.split(), bootstrap=node.address)
+            assert done.code == 0, done
+            return done.out + done.err
+
+        def hidden(options=""):
+            return re.findall(r"(\w+) that are hidden", run(f"backup create --store {tmp_path} {options}"))
+
+        run("topic create orders")
+        assert hidden() == []
+        run("acl grant --principal User:other --operation all --group * -y")
+        assert hidden() == ["groups"]
+        run("acl grant --principal User:ANONYMOUS --operation all --topic orders -y")
+        run("acl grant --principal User:other --operation all --topic * -y")
+        assert (hidden(), hidden("--topic orders")) == (["topics", "groups"], ["groups"])

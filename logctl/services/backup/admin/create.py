@@ -145,6 +145,7 @@ class PointRun:
         hidden = self._hidden_topics()
         if not self._deletion:
             self._warn_of_lost_topics(hidden)
+            source.note_hidden()
             source.add_parts(index, with_schemas=self._arguments["schemas"])
         extents = list(extents_of(source.topics.values()))
         for damage in self._store.absent(extents).values():

@@ -7,25 +7,47 @@ from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.registry import find
 from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted, join_names
 from logctl.services.backup.admin.location import StoreOptions, open_backups
+from logctl.services.backup.admin.restore_advice import store_arguments
+
+_POINTS_SHOWN: Final = 20
 
 
 def backups_of_erased_key(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the points in the configured backup store that have the topic."""
+    """Yield the points in the configured backup store that have the topic, with the commands that remove the values.
+    A point reuses the records of the point before it, so deleting these points is not enough."""
     topic = plan.steps[0].arguments["topic"]
     if not session.connection_settings.backup_store:
         return
-    store = open_backups(StoreOptions().locate(session), session)
+    location = StoreOptions().locate(session)
+    store = open_backups(location, session)
     points, damaged = store.points()
-    if names := [*(point["id"] for point in points if topic in point["topics"]), *damaged]:
-        message = (
-            f"{counted(len(names), 'backup point')} in {store.url} may hold the values until deleted: "
-            f"{join_names(names)}"
-        )
-        yield warning("backups-remain", message, "erase the key again after a restore", topic=topic, points=names)
+    holders = [point for point in points if topic in point["topics"]]
+    if not (names := [*(point["id"] for point in holders), *damaged]):
+        return
+    message = (
+        f"{counted(len(names), 'backup point')} in {store.url} may hold the values, and later points inherit them "
+        f"until a full backup of the topic: {join_names(names)}"
+    )
+
+    def command(verb: str, **arguments: object) -> str:
+        line = find("backup", verb).command_line({**store_arguments(session, location), **arguments})
+        return f"`{command_for(session.target, line)}`"
+
+    steps = [f"run {command('create', topics=[topic], full=True)}"]
+    if any(len(point["topics"]) > 1 for point in holders):
+        steps.append("run your regular backup, because the old points also hold other topics")
+    steps.append(
+        f"run {command('prune', points=names[:_POINTS_SHOWN])}, with a further --point for each other point of the "
+        "topic that is older than the full one"
+    )
+    advice = f"to remove the values, {', then '.join(steps)}; erase the key again after a restore of an old point"
+    yield warning("backups-remain", message, advice, topic=topic, points=names)
 
 
 ADDED_CONSEQUENCES: Final = AddedConsequences(backups_of_erased_key)

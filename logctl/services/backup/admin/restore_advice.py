@@ -44,16 +44,17 @@ def bare_restore_command(
     session: Session, store: StoreLocation, until_ms: int | None, arguments: Mapping[str, object]
 ) -> str:
     """Return `backup restore` from this store with these arguments by name, without the cluster's flags."""
+    given = {**store_arguments(session, store), "until": None if until_ms is None else f"@{until_ms}", **arguments}
+    return find("backup", "restore").command_line({name: value for name, value in given.items() if value})
+
+
+def store_arguments(session: Session, store: StoreLocation) -> dict[str, object]:
+    """Return the arguments by which a printed command names the store. The context's store needs none."""
     settings = session.connection_settings
     of_context = settings.backup_store if settings.named_store is None else None  # another shell lacks the variable
     is_default = of_context and url_of(of_context) == store["url"]
-    given = {
-        "store": None if is_default else store["url"],
-        "store_config": store["settings"],
-        "until": None if until_ms is None else f"@{until_ms}",
-        **arguments,
-    }
-    return find("backup", "restore").command_line({name: value for name, value in given.items() if value})
+    given = {"store": None if is_default else store["url"], "store_config": store["settings"]}
+    return {name: value for name, value in given.items() if value}
 
 
 def replace_hint(target: ClusterTarget, bare_command: str) -> str:

@@ -23,6 +23,7 @@ from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.group_states import listed_groups
+from logctl.client.admin.groups import may_describe
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
 from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.admin.share_positions import read_share_positions, share_names
@@ -53,6 +54,7 @@ class BackupSource:
         self, session: Session, store: BackupStore, patterns: Sequence[str], exclude: Sequence[str] = ()
     ) -> None:
         self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
+        self._names_all_topics = bool(patterns) and not any(map(is_pattern, patterns))
         self.topics: dict[str, SavedTopic] = {}
         self.failures: list[str] = []
         self.warnings: list[str] = []
@@ -192,6 +194,18 @@ class BackupSource:
         with suppress(LogctlError):  # a gap of unknown cause is reported
             purged = purged_partitions(self._cluster, firsts, self._deadline) if firsts else set()
         return [sentence for place, _, sentence in self.gaps if place not in purged]
+
+    def note_hidden(self) -> None:
+        """Add hidden topics and groups to `left_out` if this user may not describe every name. Brokers omit those from
+        their listings without an error."""
+        cluster, deadline = self._cluster, self._deadline
+        deadline.renew()
+        if not self._names_all_topics and denied_topics(cluster, [PROBE], deadline):
+            self.left_out.append("topics that are hidden from this user")
+        if not may_describe(cluster, {min(cluster.brokers): [PROBE]}, deadline).get(PROBE, True):
+            has_offsets = any(topic["groups"] for topic in self.topics.values())
+            remark = "" if has_offsets else " (the point has no group's offsets)"
+            self.left_out.append(f"the offsets of groups that are hidden from this user{remark}")
 
     def add_parts(self, index: PointIndex, *, with_schemas: bool) -> None:
         """Add ACLs, quotas and schemas. Call this after `read_ranges`, so that each record's schema is included."""
