@@ -24,13 +24,13 @@ def service_findings(session: Session, subject: str, proof: Step) -> Iterator[Co
         try:
             yield from service.assess(Plan(subject, steps=(proof,)), session)
         except LogctlError as error:
-            yield warning("unknown", f"not all backups and mirrors were checked: {error.message}")
+            yield warning("unknown", f"not all backups, mirrors and queries were checked: {error.message}")
 
 
 def remaining_traces(
     session: Session, proof: Step, settings: Mapping[str, str], found: KeySearchResult
 ) -> Iterator[Consequence]:
-    """Yield the traces on the brokers, and the copies in backups and mirrors."""
+    """Yield the traces on the brokers, and the copies in backups, mirrors and continuous queries."""
     yield from broker_traces(proof.arguments["topic"], settings, found, now_ms())
     yield from service_findings(session, "erasure", proof)
 

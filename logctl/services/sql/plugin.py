@@ -44,7 +44,7 @@ PLUGIN = Plugin(
         "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     },
     address=FLINK,
-    consequences={"mirror-failover": ".sql.admin.queries.failover_effects"},
+    consequences={"mirror-failover": ".sql.admin.queries.failover_effects", "erasure": ".sql.admin.erased_keys"},
     resources={
         "definition": ".sql.admin.definitions.actions",
         "stream": ".sql.admin.definitions.plans",
