@@ -252,3 +252,13 @@ def test_the_statements_of_the_reference_are_planned():
             sink = plan_query(statement, relations).sink
             relations[sink.name] = sink
     assert {"ORDERS", "HOURLY", "ENRICHED"} <= relations.keys()
+
+
+@pytest.mark.parametrize("condition", ["shop = t.k->id", "t.k = clicks.shop"])
+def test_the_hint_of_a_join_with_a_struct_key_has_a_condition_that_works(condition):
+    table = declare("CREATE TABLE t (k STRUCT<id INT> PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='t', FORMAT='JSON')")
+    query, relations = "CREATE STREAM s AS SELECT t.k, name FROM clicks LEFT JOIN t", {**RELATIONS, "T": table}
+    with pytest.raises(UsageError) as refused:
+        plan(f"{query} ON {condition}", relations)
+    (clause,) = re.findall(r"ON STRUCT\(.*\) = T\.K", refused.value.hint)
+    assert plan(f"{query} {clause}", relations).joins

@@ -18,7 +18,7 @@ from logctl.services.sql.model.ksql.relations import check_key_type
 from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.scopes import NamedInput, RowScope
 from logctl.services.sql.model.ksql.statements import JoinClause
-from logctl.services.sql.model.ksql.type_rules import ksql_type_name
+from logctl.services.sql.model.ksql.type_rules import family, ksql_name, ksql_type_name, struct_fields
 
 DAY_MS: Final = 86_400_000
 
@@ -164,9 +164,12 @@ def _check_keys(
 ) -> None:
     """`is_on_key`: the left operand stands for the key of the earlier joins."""
     right = inputs[-1].relation
-    if right.kind == "TABLE" and not _is_key(values[1], inputs[-1]):
+    struct_hint = _struct_key_hint(operands[0], values[0], inputs[-1])
+    if right.kind == "TABLE" and (struct_hint or not _is_key(values[1], inputs[-1])):
         names = ", ".join(key.name for key in right.key_columns)
-        hint = "Join on the PRIMARY KEY column alone, or use GROUP BY to create a table with another key."
+        hint = (
+            struct_hint or "Join on the PRIMARY KEY column alone, or use GROUP BY to create a table with another key."
+        )
         raise refusal(operands[1], f"A join with the table {right.name} must use its whole PRIMARY KEY: {names}.", hint)
     if inputs[0].relation.kind == "TABLE" and values[0].type != values[1].type:
         types = " and ".join(ksql_type_name(value.type) for value in values)
@@ -176,6 +179,20 @@ def _check_keys(
     if right.is_windowed and not is_on_keys:
         message = f"A join with {right.name}, which has windowed keys, must use the key column of both sides."
         raise refusal(clause.condition, message)
+
+
+def _struct_key_hint(left: exp.Expression, value: SqlExpression, joined: NamedInput) -> str:
+    """Return the ON clause for a key that is one STRUCT column, if the left operand is no STRUCT; otherwise ''."""
+    keys = joined.relation.key_columns
+    if [family(key.type) for key in keys] != ["STRUCT"] or family(value.type) == "STRUCT":
+        return ""
+    fields = struct_fields(keys[0].type)
+    operand = "..."
+    if isinstance(left, exp.Column) and len(fields) == 1:
+        operand = ".".join(ksql_name(name) for name in (left.table, left.name) if name)
+    struct = ", ".join(f"{ksql_name(field)} := {operand}" for field in fields)
+    key = f"{ksql_name(joined.alias)}.{ksql_name(keys[0].name)}"
+    return f"The key is a {ksql_type_name(keys[0].type)}, so write ON STRUCT({struct}) = {key}, and select {key}."
 
 
 def _check_inputs(clause: JoinClause, inputs: Sequence[NamedInput]) -> None:
