@@ -1,4 +1,4 @@
-"""Names the groups that a mirror moves past records which only the target has, after `mirror resume` has kept them."""
+"""Names the groups that skip or repeat records which only the target has, after `mirror resume` has kept them."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def resume_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield each group that continues behind kept records which it has not read."""
+    """Yield each group that continues behind kept records which it has not read, or before those that it has."""
     for source, definition, copied in failovers_in(plan, session):
         positions = read_positions(session.cluster, definition.name, session.deadline)
         kept = {
@@ -75,6 +75,7 @@ def _passing_groups(
             earlier = group_records(read_control(source, definition.reverses, deadline))
     bounds, _ = read_bounds(target, {definition.target_topic(topic) for topic, _ in kept}, deadline)
     passed: dict[tuple[str, str], dict[int, UnmatchedRecords]] = {}
+    repeated: dict[tuple[str, str], dict[int, range]] = {}
     for entry in groups.translations:
         if entry.partition not in kept or entry.verdict in (GroupVerdict.FOREIGN_OFFSET, GroupVerdict.LEFT_BEHIND):
             continue
@@ -84,6 +85,9 @@ def _passing_groups(
         continues_before = is_failover and (entry.translation is None or entry.translation.offset <= unread.first)
         if unread.records and not continues_before:
             passed.setdefault((entry.group, topic), {})[number] = unread
+        if is_failover and entry.translation and (again := range(entry.translation.offset, entry.own_commit or 0)):
+            repeated.setdefault((entry.group, topic), {})[number] = again
+    yield from (_repeated_warning(session, group, topic, ranges) for (group, topic), ranges in repeated.items())
     for (group, topic), spans in passed.items():
         consequence = _passed_warning(group, topic, spans, "moves" if is_failover else "may move")
         advice = with_commands_for(session.target, consequence.advice)
@@ -96,10 +100,28 @@ def _passing_groups(
 
 def _read_to(entry: GroupTranslation, own: GroupRecord | None, earlier: GroupRecord | None) -> int:
     """Return the target offset up to which the group is known to have read on the target. An offset that the mirror has
-    written proves no reading; then the last offset counts that the reversed mirror saw there."""
+    written proves no reading; then the commit counts that the mirror has replaced, or else the last offset that the
+    reversed mirror saw there."""
     if entry.target_offset is not None and (own is None or entry.target_offset not in own.written):
         return entry.target_offset
+    if entry.own_commit is not None:
+        return entry.own_commit
     return (earlier.source_offset or 0) if earlier else 0
+
+
+def _repeated_warning(session: Session, group: str, topic: str, spans: Mapping[int, range]) -> Consequence:
+    records = sum(map(len, spans.values()))
+    places = (f"offsets {span.start} to {span.stop - 1} of {topic}:{number}" for number, span in spans.items())
+    message = (
+        f"group {group} reads up to {counted(records, 'record')} again, because its offset on the source lies before "
+        f"the offset of the first failover: {join_names(places, 10)}"
+    )
+    resets = (
+        f"`logctl group reset {group} --topic {topic}:{number} --to-offset {span.stop}`"
+        for number, span in spans.items()
+    )
+    advice = with_commands_for(session.target, f"to skip the records, run {join_names(resets, 10)} after the failover")
+    return warning("kept-records-repeated", message, advice, group=group, topic=topic, records=records)
 
 
 def _passed_warning(group: str, topic: str, spans: Mapping[int, UnmatchedRecords], verb: str) -> Consequence:

@@ -13,7 +13,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.partitions.dashed_names import refuse_dashed, undashed
 from logctl.admin.partitions.partitions import parse_places, place_text
 from logctl.client.deadline import Backoff, Deadline
@@ -187,7 +187,26 @@ def _stops_plan(
         ],
     }
     step = Step(accept_stops.name, title, arguments, Risk.DESTRUCTIVE, resources)
-    return Plan(title, changes, (step,), wants=SnapshotRequest(resources=resources))
+    warnings = _cost_of_keeping(stops, positions)
+    return Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=resources))
+
+
+def _cost_of_keeping(
+    stops: Mapping[TopicPartition, PartitionStop], positions: Mapping[TopicPartition, CopyPosition]
+) -> tuple[str, ...]:
+    """Return a warning if resuming keeps records that only the target has."""
+    kept = {partition: position.target_only.records for partition, position in positions.items()}
+    topics = {
+        partition[0]
+        for partition, stop in stops.items()
+        if stop.resumed and stop.resumed.target_only.records > kept.get(partition, 0)
+    }
+    warning = (
+        f"the target keeps records of {with_noun('topic', sorted(topics), 10)} that the source lacks, so a later "
+        "mirror in the opposite direction stops with records_left_out if they still exist; that mirror "
+        "can leave them out, or copy the whole topic again after you delete the topic on the present source"
+    )
+    return (warning,) if topics else ()
 
 
 def _named_partitions(

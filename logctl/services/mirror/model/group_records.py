@@ -35,6 +35,8 @@ class GroupRecord(NamedTuple):
     `carried`: the last source offset whose translation was on the target, or was about to be committed there.
     `kind`: the type of a share or streams group, else empty. `share`: of a share group. `is_foreign`: the share
     group's position on the target is not the mirror's, even if the source's offset was carried earlier.
+    `own_commit`: in a failback, the offset that the group had committed on the lost target, if that offset lies behind
+    records which the reversed mirror has not copied.
     """
 
     source_offset: int | None
@@ -47,6 +49,7 @@ class GroupRecord(NamedTuple):
     kind: str = ""
     share: SharePosition | None = None
     is_foreign: bool = False
+    own_commit: int | None = None
 
     def has_carried(self, offset: int) -> bool:
         """Whether the translation of this offset, as the source stores it, has reached the target."""
@@ -89,10 +92,11 @@ def changed_entries(
 
 
 def _array(record: GroupRecord) -> list[object]:
-    """Return the record as it is stored. Only share and streams groups have the last three fields."""
+    """Return the record as it is stored. The fields from `kind` on are left out unless the record needs them."""
     inverted = record.inverted and (record.inverted.offset, record.inverted.accuracy.value)
     share = record.share and _SHARE.values(record.share)
-    later = (record.kind, share, record.is_foreign) if record.kind else ()
+    own_commit = () if record.own_commit is None else (record.own_commit,)
+    later = (record.kind, share, record.is_foreign, *own_commit) if record.kind or own_commit else ()
     return [
         record.source_offset,
         record.metadata,
@@ -107,7 +111,7 @@ def _array(record: GroupRecord) -> list[object]:
 
 def _record(array: list[Any]) -> GroupRecord:
     source_offset, metadata, read_ms, generation, written, inverted, carried, *later = array
-    kind, share, *flags = later or ("", None)
+    kind, share, *rest = later or ("", None)
     return GroupRecord(
         source_offset=source_offset,
         metadata=metadata,
@@ -118,7 +122,8 @@ def _record(array: list[Any]) -> GroupRecord:
         carried=carried,
         kind=kind,
         share=None if share is None else _SHARE.read(share),
-        is_foreign=any(flags[:1]),
+        is_foreign=any(rest[:1]),
+        own_commit=int(rest[1]) if rest[1:] else None,
     )
 
 

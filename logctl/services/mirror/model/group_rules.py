@@ -43,8 +43,8 @@ class GroupTranslation(NamedTuple):
 
     `read_ms`: when the source's offset was read. `position`: the mirror's, so an offset beyond it has lost records.
     `target`: the group's present offset there, which `is_mirrors` if the mirror may replace it. A state is None for a
-    group that does not exist or a source that was not read. `generation`, `inverted`, `kind` and `share` as in
-    GroupRecord. `obstacle`: why the target cannot hold the group's offsets. `target_finished`: the records beyond
+    group that does not exist or a source that was not read. `generation`, `inverted`, `kind`, `share` and `own_commit`
+    as in GroupRecord. `obstacle`: why the target cannot hold the group's offsets. `target_finished`: the records beyond
     `target` that a share group is known to have acknowledged there.
     """
 
@@ -66,6 +66,7 @@ class GroupTranslation(NamedTuple):
     share: SharePosition | None = None
     obstacle: str = ""
     target_finished: int = 0
+    own_commit: int | None = None
 
     @property
     def target_offset(self) -> int | None:
@@ -149,7 +150,7 @@ def next_record(found: GroupTranslation, stored: GroupRecord | None) -> GroupRec
     is_foreign = found.kind == SHARE and found.verdict is GroupVerdict.FOREIGN_OFFSET
     record = GroupRecord(
         found.source_offset, found.metadata, found.read_ms, found.generation, written, found.inverted, carried
-    )._replace(kind=found.kind, share=found.share, is_foreign=is_foreign)
+    )._replace(kind=found.kind, share=found.share, is_foreign=is_foreign, own_commit=found.own_commit)
     return stored if stored is not None and record._replace(read_ms=stored.read_ms) == stored else record
 
 

@@ -89,7 +89,7 @@ class GroupTranslator:
         """With its translation and the owner of the target's offset. None for an offset that is not this mirror's to
         move. Raises the errors of a lookup."""
         if original_topic(self._definition, found.partition[0]) is None:
-            found = self._copied(found, stored)
+            found = self._copied(found._replace(own_commit=self._own_commit(found, stored)), stored)
         elif self._source_ids is None:
             found = found._replace(translation=found.inverted)
         elif self._opposite is None:
@@ -105,6 +105,19 @@ class GroupTranslator:
             found = found._replace(is_mirrors=self._is_mirrors(found, None))
             return in_both_directions(found, stored or GroupRecord(None), opposite)
         return found._replace(is_mirrors=self._is_mirrors(found, stored))
+
+    def _own_commit(self, found: GroupTranslation, stored: GroupRecord | None) -> int | None:
+        """Return the `own_commit` of the group's record. The value is kept after the mirror has replaced the commit,
+        and is dropped with the group's offset on the target."""
+        if found.target is None or not self._definition.reverses:
+            return None
+        if stored is not None and stored.written:
+            return stored.own_commit
+        offset, held = found.target.offset, self._held.get(found.target_partition)
+        if self._opposite is None or held is None or offset > held.end:
+            return None
+        is_behind_uncopied = self._opposite.is_behind_uncopied(found.target_partition, offset)
+        return offset if is_behind_uncopied and self._is_mirrors(found, None) else None
 
     def _copied(self, found: GroupTranslation, stored: GroupRecord | None) -> GroupTranslation:
         position, generation = self._map.position(found.partition), self._map.generation(found.partition)
@@ -167,10 +180,16 @@ class GroupTranslator:
         return translation
 
     def _failback_translation(self, found: GroupTranslation, position: CopyPosition | None) -> Translation | None:
-        """For an offset before the first record that was copied back. If that record exists, no record lies between it
-        and the end of the opposite map."""
+        """Translate an offset before the first record that was copied back. If that record exists, no copied record
+        lies between it and the end of the opposite map. The group does not return before its own commit on the target,
+        unless it was rewound on the source."""
         inverted = self._inverted(found) if self._definition.reverses else None
-        if inverted is not None and inverted.accuracy is Accuracy.AHEAD and position is not None:
+        if inverted is None or self._opposite is None:
+            return None
+        is_rewound = self._opposite.is_rewound(found.group, found.target_partition, inverted.offset)
+        if found.own_commit is not None and not is_rewound:
+            inverted = inverted._replace(offset=max(inverted.offset, found.own_commit))
+        if inverted.accuracy is Accuracy.AHEAD and position is not None:
             return inverted._replace(accuracy=Accuracy.EXACT)
         return inverted
 

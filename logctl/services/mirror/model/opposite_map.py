@@ -123,6 +123,18 @@ class OppositeMap:
         is_old = first_copied_back is None or offset <= first_copied_back
         return offset == record.source_offset or (self.is_source_lost and record.source_offset < offset and is_old)
 
+    def is_behind_uncopied(self, partition: TopicPartition, offset: int) -> bool:
+        """Return whether this offset of the target lies behind records that the opposite mirror has not copied."""
+        position = self.translator.position(partition)
+        return position is not None and offset > position.source_offset
+
+    def is_rewound(self, group: str, partition: TopicPartition, offset: int) -> bool:
+        """Return whether this offset of the target lies before the place where the group continued at the failover."""
+        record, position = self.records.get((group, partition)), self.translator.position(partition)
+        if record is None or record.source_offset is None or position is None:
+            return False
+        return offset < min(record.source_offset, position.source_offset)
+
 
 def find_opposite(
     source: Cluster, target: Cluster, definition: MirrorDefinition, deadline: Deadline

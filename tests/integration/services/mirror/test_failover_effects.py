@@ -56,6 +56,59 @@ def test_a_group_that_passes_kept_records_is_named(pair: ClusterPair) -> None:
         assert len(follow(entry).splitlines()) == 5
 
 
+def fail_back_after_loss(pair: ClusterPair, topic: str, *, read_to: int, on_standby: tuple[str, ...]) -> str:
+    """Lose five records on A, where the group has read up to `read_to`, and copy five newer records back from B.
+    `on_standby` is the group's command on B. Return the output of `mirror resume`."""
+    a, b = pair
+    options = "--mirror", topic, "--topic", topic, "--group", topic
+    a.create(topic)
+    a.fill(topic, 10)
+    a.logctl("record", "consume", topic, "--group", topic)
+    pair.run_once(*options)
+    a.fill(topic, 5, first=10)
+    a.logctl("group", "reset", topic, "--topic", topic, "--to-offset", str(read_to), "-y")
+    b.logctl("mirror", "failover", topic, "--source-lost", "-y")
+    b.fill(topic, 5, first=15)
+    if on_standby:
+        b.logctl(*on_standby)
+    pair.back.run_once(*options, code=1)
+    resumed = a.logctl("mirror", "resume", topic, "--mirror", topic, "-y")
+    pair.back.run_once(*options)
+    return resumed.out + resumed.err
+
+
+def records_after_failback(side: MirrorSide, topic: str) -> int:
+    side.logctl("mirror", "failover", topic, "--quiet-period", "1ms", "-y")
+    return len(side.logctl("record", "consume", topic, "--group", topic, "-o", "json").out.splitlines())
+
+
+@pytest.mark.parametrize(
+    ("read_to", "reads_on_standby", "passed", "unread"),
+    [(15, True, [], 0), (15, False, [], 5), (12, True, ["0:12-15"], 0), (12, False, [], 8)],
+)
+def test_a_group_does_not_read_kept_records_again(
+    pair: ClusterPair, read_to: int, reads_on_standby: bool, passed: list[str], unread: int
+) -> None:
+    topic = f"ship-{read_to}-{unread}"
+    reading = ("record", "consume", topic, "--group", topic) if reads_on_standby else ()
+    resumed = fail_back_after_loss(pair, topic, read_to=read_to, on_standby=reading)
+    assert ("kept records that only the target has" in resumed) == (read_to < 15)
+    warnings = previewed(pair.source, "kept-records-passed", "failover", topic)
+    assert [re.findall(r"--offsets (\S+)", entry["advice"])[0] for entry in warnings] == passed
+    assert records_after_failback(pair.source, topic) == unread
+
+
+def test_a_reset_on_the_standby_is_carried_back_with_a_warning(pair: ClusterPair) -> None:
+    reset = "group", "reset", "redo", "--topic", "redo", "--to-offset", "4", "-y"
+    resumed = fail_back_after_loss(pair, "redo", read_to=15, on_standby=reset)
+    assert "a later mirror in the opposite direction" in resumed
+    (entry,) = previewed(pair.source, "kept-records-repeated", "failover", "redo")
+    assert "reads up to 11 records again" in entry["message"]
+    assert records_after_failback(pair.source, "redo") == 16
+    follow(entry, "-y")
+    assert len(pair.source.logctl("record", "consume", "redo", "--group", "redo", "-o", "json").out.splitlines()) == 5
+
+
 def test_a_trim_of_the_source_is_named_and_an_expiry_is_not(pair: ClusterPair) -> None:
     a, b = pair
     a.create("sums")
