@@ -296,7 +296,7 @@ def _replaced_values(session: Session, copy: RecordCopy, name: str, sample: _Sam
         message = f"old values will replace newer values in the compacted topic {name}, for {amount}"
         advice = (
             f"the old values are at {join_names([sample.offsets[key] for key in keys], 10)} of topic {copy['source']}; "
-            "leave their keys out with --search 'not key = KEY'"
+            "leave their keys out with --search 'not key = KEY', or with 'not key:$.FIELD = VALUE' if keys have fields"
         )
         yield warning("newer-values-replaced", message, advice, topic=name, keys=len(keys))
     elif not is_whole:

@@ -141,6 +141,11 @@ class CopiedRecords:
                     found[record.offset] = copy["plan_id"]
         return found
 
+    def has_read(self, partition: int, offset: int) -> bool:
+        """Return whether an earlier copy has reached the offset, whether or not its filters selected the record."""
+        spans = (span for copy, _ in self._copies for span in copy["spans"])
+        return any(number == partition and first <= offset < end for number, first, end in spans)
+
     def _has_same_target(self, copy: EarlierCopy, record: Record) -> bool:
         if self._target and not copy["to_origin"]:
             return True

@@ -167,7 +167,8 @@ class CopySelection:
     ) -> None:
         sent, passed = copied.plans_by_offset(partition, records), self._committed.get((self.topic, partition), 0)
         for record in records:
-            was_sent = record.offset in sent or record.offset < passed
+            was_passed_elsewhere = record.offset < passed and not copied.has_read(partition, record.offset)
+            was_sent = record.offset in sent or was_passed_elsewhere
             letters.add(partition, record, is_selected=record.offset in selected, was_sent=was_sent)
 
     def _count_origins(self, partition: int, records: Iterable[Record]) -> None:

@@ -21,7 +21,8 @@ from logctl.wire.records import Record
 
 class DeadLetter(NamedTuple):
     """Sorts by age, since a correction keeps its timestamp. `content`: the hash of the key and the value.
-    `is_selected`: the copy would send the dead letter. `was_sent`: an earlier copy or the group has passed it."""
+    `is_selected`: the copy would send the dead letter. `was_sent`: an earlier copy has sent it, or the group has
+    passed it on another machine."""
 
     timestamp: int
     offset: int

@@ -330,3 +330,11 @@ def test_a_continued_redrive_warns_of_a_correction_that_was_loaded_meanwhile(
     preview = logctl(f"{line} --dry-run")
     logctl(re.search(r"one of each, run `logctl (.*?)`", " ".join((preview.out + preview.err).split()))[1] + " -y")
     assert copied() == [1, 3]
+
+
+def test_a_dead_letter_that_a_filter_has_left_out_has_not_gone_back(logctl, fill, copied):
+    fill(dead_letters(logctl, "1@1 2@2 3@3"))
+    logctl("record copy @ --to-origin --group @ --grep 1 -y")
+    fill(dead_letters(logctl, "4@2 3@3"))
+    assert "gone back" not in logctl("record copy @ --to-origin --group @ --skip-superseded -y").err
+    assert copied() == [1, 3, 4]
