@@ -28,6 +28,7 @@ _RECORDS_MAX: Final = 128
 _RECORD_BYTES_MAX: Final = 64 << 10
 _STARTS_MAX: Final = 512
 _GAP_OFFSETS: Final = 100
+_SYMBOLS_MAX: Final = 8
 _NAMES_MAX: Final = 200
 """So many paths of each document are candidates for a suggestion."""
 
@@ -107,6 +108,23 @@ class FieldSample:
                     f"some records lack {term.name}, and no comparison holds for them, even if a later schema has a "
                     f"default: 'not {term.name}' finds them"
                 )
+        return list(map(neutral, notes.values()))
+
+    def symbol_notes(self) -> list[str]:
+        """Return a sentence for each field whose values are a few names, as those of an enum, and which is compared
+        with a number or with such a name in another case."""
+        notes = {}
+        for term in self.terms:
+            if term.sign not in ("=", "==", "!=") or (path := term.field.path) is None:
+                continue
+            documents = self._documents(self._sampled(), term.field.part)
+            values = [value for document in documents for value in path.found(document) if value is not None]
+            if not all(isinstance(value, str) and value.isidentifier() for value in values):
+                continue
+            names, wanted = sorted(set(values)), term.operand.strip('"')
+            is_misspelt = wanted.isdecimal() or (wanted not in names and wanted.upper() in map(str.upper, names))
+            if is_misspelt and 0 < len(names) <= _SYMBOLS_MAX:
+                notes[term.name] = f"the sampled values of {term.name} are {', '.join(names)}"
         return list(map(neutral, notes.values()))
 
     def _sampled(self) -> list[Record]:

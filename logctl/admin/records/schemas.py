@@ -346,8 +346,8 @@ def _of_subject(registry: SchemaRegistryClient, subject: str, version: int | Non
     if found is None:
         missing = f"subject {subject}" if version is None else f"version {version} of subject {subject}"
         hint = (
-            "`logctl schema list` shows the subjects, and `logctl schema register` adds a schema, such as the output "
-            "of `logctl schema show` for another registry"
+            "`logctl schema list` shows the subjects, and `logctl schema register SUBJECT FILE --format FORMAT` adds "
+            "a schema, such as the output of `logctl schema show` for another registry"
         )
         raise UnknownSubject(f"the schema registry has no {missing}", hint)
     return compile_codec(registry, found.id, found.source)

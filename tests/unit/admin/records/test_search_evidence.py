@@ -103,3 +103,14 @@ def test_a_field_of_a_small_topic_behind_a_large_topic_is_not_called_missing():
 def test_a_field_that_is_searched_as_text_names_its_comparison(search, has_matches, meant):
     notes = selection_of(search).result_notes(has_matches)
     assert [note.rpartition("search for ")[2] for note in notes] == ([meant] if meant else [])
+
+
+@pytest.mark.parametrize(
+    "search", ["$.state = 1", "$.state != 1", "$.state = paid", "$.state = PAID", "$.state = LOST"]
+)
+def test_a_comparison_with_a_number_or_another_case_names_the_symbols(search):
+    selection = selection_of(search)
+    for value in (b'{"state":"OPEN"}', b'{"state":"PAID"}'):
+        selection.selected("t", Record(0, 0, None, value, ()))
+    expected = [] if search[-1].isupper() else ["the sampled values of $.state are OPEN, PAID"]
+    assert selection.result_notes(True) == expected
