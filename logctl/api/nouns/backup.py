@@ -84,8 +84,8 @@ class BackupCommands(Commands):
             exclude: Leave out the topics that match this name or shell pattern.
             full: Fetch all records again, and share no object with earlier points.
             no_schemas: Leave out the schemas of the schema registry.
-            fail_on_gaps: Exit with 4 if records expired unsaved, a topic or log was replaced, or a transaction outlasts
-                --timeout.
+            fail_on_gaps: Exit with 4 if records expired unsaved, a topic or log was replaced, a transaction outlasts
+                --timeout, or the cluster's schema registry is not known.
         """
         return self._change("backup create", locals())
 

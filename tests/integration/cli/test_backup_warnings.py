@@ -1,6 +1,7 @@
 """Warnings of backups and restores that change no exit code."""
 
 from support.clusters.node import running_node
+from support.clusters.registry import running_registry
 
 from logctl.services.backup.admin import restore_room
 
@@ -33,3 +34,14 @@ def test_the_restore_of_a_deleted_topic_says_to_restart_producers(backup_site):
     assert "restart the producers" not in backup_site.restore()
     backup_site.run(f"topic delete {backup_site.topic} -y")
     assert "restart the producers" in backup_site.run("audit undo last -y")
+
+
+def test_schemas_that_a_later_point_lacks_are_named(backup_site, tmp_path):
+    assert "schemas are not saved" not in backup_site.save()
+    with running_registry() as registry:
+        backup_site.save(f"--registry {registry.url}")
+    assert "schemas are not saved" not in backup_site.save("--no-schemas --fail-on-gaps")
+    assert "schemas are not saved" in backup_site.save("--fail-on-gaps", 4)
+    with running_node(tmp_path / "node") as other:
+        restore = f"backup restore -b {other.address} --store {backup_site.store} --dry-run"
+        assert "the last saved schemas are from point" in backup_site.run(restore)

@@ -96,7 +96,8 @@ def create(
     fail_on_gaps: Annotated[
         bool,
         Argument(
-            "Exit with 4 if records expired unsaved, a topic or log was replaced, or a transaction outlasts --timeout."
+            "Exit with 4 if records expired unsaved, a topic or log was replaced, a transaction outlasts --timeout, or "
+            "the cluster's schema registry is not known."
         ),
     ] = False,
 ) -> Unresolved:

@@ -29,7 +29,7 @@ from logctl.client.positions import Range, TopicPartition
 from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
 from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, replaced_logs
-from logctl.services.backup.admin.gaps import deleted_topics, held_partitions, replaced_topics
+from logctl.services.backup.admin.gaps import deleted_topics, has_used_registry, held_partitions, replaced_topics
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 from logctl.services.backup.admin.restore_advice import replace_command
 from logctl.services.backup.admin.source import BackupSource, savable
@@ -147,6 +147,7 @@ class PointRun:
             self._warn_of_lost_topics(hidden)
             source.note_hidden()
             source.add_parts(index, with_schemas=self._arguments["schemas"])
+            self._warn_of_unsaved_schemas()
         extents = list(extents_of(source.topics.values()))
         for damage in self._store.absent(extents).values():
             raise OperationFailed(f"no point was added, because {damage.message}", "repeat the command")
@@ -171,6 +172,13 @@ class PointRun:
         self._store.commit(point, index, {name: point_id for name, (point_id, _) in self._earlier.items()})
         keep_going(session)
         return point
+
+    def _warn_of_unsaved_schemas(self) -> None:
+        if self.source.lacks_registry and has_used_registry(self._points, self.source.names):
+            self.gaps.append(
+                "the schemas are not saved: this cluster has used a schema registry, but none is known here; give "
+                "--registry URL, or --no-schemas if no saved record needs a schema"
+            )
 
     def _hidden_topics(self) -> list[str]:
         """Return the topics of earlier points that the cluster refuses to describe, and the team's topics that this

@@ -12,6 +12,7 @@ from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
+from logctl.client.service_records import customary_format
 from logctl.services.backup.admin.successors import ReplaceCommand, is_restored_from, record_count
 from logctl.services.backup.model.points import HeldPartition, Point, SavedTopic, point_time_ms
 from logctl.services.backup.model.selection import used_namesakes, whole_topic
@@ -28,6 +29,12 @@ def _last_point(points: Sequence[Point], name: str) -> Point | None:
 def _last_needed_point(points: Sequence[Point], name: str) -> Point | None:
     """Return the topic's last point, or None for a changelog: the SQL service deletes it, and no restore needs it."""
     return None if name.startswith(CHANGELOG_PREFIX) else _last_point(points, name)
+
+
+def has_used_registry(points: Sequence[Point], topics: Iterable[str]) -> bool:
+    """Return whether a point has schemas, or one of the cluster's topics has the name of a registry's topic."""
+    has_topic = any((known := customary_format(name)) and known.role == "schemas" for name in topics)
+    return has_topic or any("schemas" in point["parts"] for point in points)
 
 
 def replaced_topics(

@@ -22,6 +22,7 @@ from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, 
 from logctl.common.patterns import checked_patterns, matching, require_matches
 from logctl.common.times import parse_time_ms
 from logctl.services.backup.admin.application_warnings import application_warnings, service_topic_warnings
+from logctl.services.backup.admin.gaps import has_used_registry
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
@@ -93,6 +94,8 @@ class RestoreRequest(NamedTuple):
             title = f"restore {len(plans)} of {len(plans) + len(refused)} topics"
         last_used = max(source["following"] or source["base"] for source in sources)
         schemas = self._schemas(session, store, points, last_used, accepted)
+        if self.schemas and plans:
+            warnings += _stale_schema_warnings(session, points, last_used)
         # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
         needed = tuple(change.resource for change in schemas.changes[:1])
         plans = [
@@ -254,6 +257,23 @@ class RestoreRequest(NamedTuple):
             yield ImportQuotas(tuple(Quota(subject_from(quota["entity"]), quota["limits"]) for quota in quotas))
         if self.acls and (acls := index_with("acls")["acls"]):
             yield Grant(tuple(Rule(**acl) for acl in acls))
+
+
+def _stale_schema_warnings(session: Session, points: Sequence[Point], last_used: str) -> Iterator[str]:
+    """Yield a warning if the records of another cluster were saved after its schemas, or without any."""
+    used = next(point for point in points if point["id"] == last_used)
+    with_schemas = [point["id"] for point in points if "schemas" in point["parts"]]
+    is_other_cluster = used["cluster_id"] != session.cluster.cluster_id
+    if (
+        is_other_cluster
+        and max(with_schemas, default="") < last_used
+        and has_used_registry(points, used["cluster_topics"])
+    ):
+        saved = f"the last saved schemas are from point {with_schemas[-1]}" if with_schemas else "no point has schemas"
+        yield (
+            f"{saved}, so consumers cannot decode records whose schemas were registered later; if the store has the "
+            "registry's topic, restore that topic with --topic NAME --replace while the registry is stopped"
+        )
 
 
 def _may_concern(sentence: str, topic: str) -> bool:

@@ -60,7 +60,7 @@ class BackupSource:
         self.warnings: list[str] = []
         self.left_out: list[str] = []
         self._sealed_elsewhere: set[str] = set()
-        self.lacks_groups = False
+        self.lacks_groups = self.lacks_registry = False
         self.unfinished: list[str] = []
         self.gaps: list[tuple[TopicPartition, int, str]] = []
         """For records that were deleted unsaved: the partition, the offset after the records, and the warning."""
@@ -223,6 +223,7 @@ class BackupSource:
                 self._deadline.renew()
                 index["schemas"] = saved_schemas(self._session, self.warnings.append)
             else:
+                self.lacks_registry = with_schemas
                 self.left_out.append("schemas (no registry is known)" if with_schemas else "schemas")
         except LogctlError as error:
             self.failures.append(f"schemas are not saved: {error.message}")
