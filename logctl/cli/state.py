@@ -180,7 +180,8 @@ def plan_command(
         bool, typer.Option("--exit-code", help="Exit with code 3 if `state apply` would make changes.")
     ] = False,
     fail_on_drift: Annotated[
-        bool, typer.Option("--fail-on-drift", help="Exit with code 3 for any drift, also for drift that is kept.")
+        bool,
+        typer.Option("--fail-on-drift", help="List all drift without a revert, and exit with code 3 for any."),
     ] = False,
     verbose: Verbose = False,
 ) -> int:
@@ -198,7 +199,15 @@ def plan_command(
     from logctl.common.collector import collector_paused
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))
-    operation = operation._replace(needs_passwords=False, checks_drift=fail_on_drift)
+    operation = operation._replace(needs_passwords=False)
+    if fail_on_drift:
+        reverting = {
+            "--on-drift": operation.on_drift not in (None, "keep"),
+            "--revert-drift": bool(operation.reverts),
+            "--set-passwords": operation.set_passwords,
+        }
+        warn_of_unused(output.warn, "with --fail-on-drift", reverting)
+        operation = operation.as_drift_check()
     flags = ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose, fails_on_drift=fail_on_drift)
     with collector_paused():
         return change(session, operation, flags)

@@ -12,6 +12,10 @@ EXISTENCE: Final = "exists"
 """The field that is set while a resource exists."""
 PASSWORD: Final = "password"
 """The field of a user whose password an operator has set."""
+ITERATIONS: Final = "iterations"
+"""The field of a user's SCRAM iterations, which no apply records."""
+LATEST_VERSION: Final = "latest_version"
+"""The field of a subject's latest version, which no apply records."""
 LASTING_KINDS: Final = ("topic", "acl", "quota", "user", "replicas", "tier")
 """The kinds of resources on brokers that stay as they were set, unlike offsets and leaders."""
 
@@ -29,6 +33,8 @@ class Author(NamedTuple):
     by: str
     at: str
     login: str | None = None
+    broken_rules: tuple[str, ...] = ()
+    """The rules that the change has overridden."""
 
 
 class Difference(NamedTuple):
@@ -58,3 +64,5 @@ class Difference(NamedTuple):
     """A restore has created the topic, with fewer partitions than were applied."""
     is_unmerged: bool = False
     """An apply from outside the default branch has made the difference."""
+    apply_command: str = ""
+    """In a drift check, the `state apply` command that reverts this drift when --revert-drift is added."""

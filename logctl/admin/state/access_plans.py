@@ -144,10 +144,16 @@ def _managed_credentials(wanted: DeclaredUser, user: User | None) -> dict[str, i
     return {name: count for name, count in stored.items() if name in (wanted.mechanisms or stored)}
 
 
+def other_iterations(wanted: DeclaredUser, user: User | None) -> int | None:
+    """Return the iterations of an existing credential that differ from the declared iterations; else None."""
+    counts = _managed_credentials(wanted, user).values()
+    return next((count for count in counts if wanted.iterations not in (None, count)), None)
+
+
 def needs_new_password(wanted: DeclaredUser, user: User | None, set_passwords: bool) -> bool:
     """Whether existing credentials are to be replaced: on request, or for other iterations."""
-    counts = _managed_credentials(wanted, user).values()
-    return any(set_passwords or wanted.iterations not in (None, count) for count in counts)
+    is_requested = set_passwords and bool(_managed_credentials(wanted, user))
+    return is_requested or other_iterations(wanted, user) is not None
 
 
 def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot, set_passwords: bool) -> list[str]:

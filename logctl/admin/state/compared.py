@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Difference
+from logctl.admin.changes.drift import EXISTENCE, ITERATIONS, PASSWORD, Difference
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.journal.applied import Values, applied_name
@@ -49,6 +49,8 @@ class Compared(NamedTuple):
     """The fields whose values must not be shown."""
     replaces_password: bool = False
     topic_id: str = ""
+    unrecorded: Mapping[str, tuple[str, str]] = {}
+    """In a drift check, the present and the declared value of each differing field that no apply records."""
 
     def shown(self, difference: Difference) -> Difference:
         """Return the difference as a plan may show it."""
@@ -185,5 +187,8 @@ def _kept_quota(wanted: DeclaredQuota, kept: Values) -> DeclaredQuota:
 
 
 def _kept_user(wanted: DeclaredUser, kept: Values) -> DeclaredUser:
-    mechanisms = {**dict.fromkeys(wanted.mechanisms, SET), **kept}
-    return wanted._replace(mechanisms=tuple(name for name, value in mechanisms.items() if value))
+    mechanisms = {**dict.fromkeys(wanted.mechanisms, SET), **kept, ITERATIONS: None}
+    return wanted._replace(
+        mechanisms=tuple(name for name, value in mechanisms.items() if value),
+        iterations=None if ITERATIONS in kept else wanted.iterations,
+    )

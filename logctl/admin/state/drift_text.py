@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Urgency, note, warning
-from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Author, Difference, OnDrift
+from logctl.admin.changes.drift import EXISTENCE, ITERATIONS, LATEST_VERSION, PASSWORD, Author, Difference, OnDrift
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
@@ -34,9 +34,11 @@ def drift_sentence(drift: Difference) -> str:
     """Return what has changed outside the files, and who made the change."""
     resource, field, author = drift.resource, drift.field, drift.author
     present, declared = drift.present, drift.declared
+    if _is_version(drift):
+        return f"the latest version of {resource} is {present}, but the file has the schema of version {declared}"
     if _is_password(drift):
         text = f"the password of {resource} was set"
-    elif field == EXISTENCE or resource.kind == "user":
+    elif _is_about_existence(drift):
         subject = resource if field == EXISTENCE else f"the {field} password of {resource}"
         text = f"{subject} was {'created' if present else 'deleted'}"
     else:
@@ -46,7 +48,7 @@ def drift_sentence(drift: Difference) -> str:
         who = "when the topic was deleted and created again"
     elif drift.is_restored:
         who = f"when it was restored from a backup{f' {who}' if author else ''}"
-    wanted = f"; the file has {field}={declared}" if declared and field != EXISTENCE and resource.kind != "user" else ""
+    wanted = f"; the file has {field}={declared}" if declared and not _is_about_existence(drift) else ""
     return with_units(f"{text} {who}{wanted}")
 
 
@@ -56,6 +58,25 @@ def by_whom(author: Author) -> str:
 
 def _is_password(drift: Difference) -> bool:
     return drift.resource.kind == "user" and drift.field == PASSWORD
+
+
+def _is_version(drift: Difference) -> bool:
+    return drift.resource.kind == "subject" and drift.field == LATEST_VERSION
+
+
+def _is_about_existence(drift: Difference) -> bool:
+    """Return whether the field stands for a whole resource or for a user's credential."""
+    return drift.field == EXISTENCE or (drift.resource.kind == "user" and drift.field != ITERATIONS)
+
+
+def version_advice(subject: str, latest: int, declared: int, where: str) -> str:
+    """Return how to adopt a subject's latest version, or how to make the declared schema the latest version."""
+    adoption = f"to adopt version {latest}, declare its schema at {where}"
+    if declared > latest:
+        return f"{adoption}; to register the declared schema again, apply the files"
+    deletion = f"`logctl schema delete {quote(subject)} --version {latest}`"
+    others = f", and likewise the other versions after {declared}" if latest > declared + 1 else ""
+    return f"{adoption}; to soft-delete it, run {deletion}{others}"
 
 
 def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Consequence:
@@ -80,23 +101,26 @@ def kept_warning(drift: Difference, on_drift: str | None = OnDrift.KEEP, command
     elif drift.is_edited:
         message += ", and the file's edit is not applied"
     option = f"--revert-drift {quote(applied_name(drift.resource))}"
+    revert = f"run `{drift.apply_command} {option}`" if drift.apply_command else f"add {option}"
     if _is_password(drift):
-        advice = f"to set the declared password, add {option}"
+        advice = f"to set the declared password, {revert}"
+    elif _is_version(drift):
+        advice = version_advice(drift.resource.name, int(drift.present or 0), int(drift.declared or 0), drift.where)
     elif drift.is_recreated:
         advice = ""  # `lost_topics.py` advises once for the topic
     elif _has_added_partitions(drift):
         advice = f"partitions cannot be removed, so {_adoption(drift)}"
     elif drift.is_restored:
-        advice = f"to add the missing partitions, add {option}"
+        advice = f"to add the missing partitions, {revert}"
     elif is_dropped:
-        advice = f"to remove it all the same, add {option}"
+        advice = f"to remove it all the same, {revert}"
     elif drift.is_added and on_drift != OnDrift.KEEP:
         removal = option if _is_revertible(drift) else "--delete"
         advice = f"{_WHY_KEPT[on_drift]}; to adopt it, {_adoption(drift)}; to remove it, run `{command} {removal}`"
     elif not _is_revertible(drift):
         advice = f"to adopt it, {_adoption(drift)}"
     else:
-        advice = f"to adopt it, {_adoption(drift)}; to revert it, add {option}"
+        advice = f"to adopt it, {_adoption(drift)}; to revert it, {revert}"
     return warning("drift-kept", message, advice, **_fields(drift))._replace(urgency=Urgency.LAST)
 
 
@@ -177,6 +201,17 @@ def _fields(drift: Difference) -> dict[str, Any]:
 
 
 def _adoption(drift: Difference) -> str:
+    """Return the edit that adopts the drift, with the rules that were overridden for the drift."""
+    edit = _adopting_edit(drift)
+    if not (drift.author and drift.author.broken_rules):
+        return edit
+    edit += f"; that change overrode the rules ({join_names(drift.author.broken_rules)})"
+    if drift.resource.kind == "topic":
+        edit += ", and `state lint --rules` fails for a value that breaks a rule, unless its `when` exempts the topic"
+    return edit
+
+
+def _adopting_edit(drift: Difference) -> str:
     """Return the edit after which the files declare the present value."""
     kind, field, where = drift.resource.kind, drift.field, drift.where
     if not where:
@@ -187,11 +222,11 @@ def _adoption(drift: Difference) -> str:
         )
     if field == EXISTENCE:
         return f"remove the entry at {where}" + (", or replace it with the ACLs that stay" if kind == "acl" else "")
-    section = "the entry" if field in OPTIONAL else _SECTIONS.get(kind, "`config`")
+    section = "the entry" if field in (*OPTIONAL, ITERATIONS) else _SECTIONS.get(kind, "`config`")
     if drift.owner in _FOREIGN_SETTINGS:
         section = _FOREIGN_SETTINGS[drift.owner] if section == "`configs`" else "the matching field of `spec`"
     field = field.removeprefix(PRIVATE)
     if drift.present is None:
         return f"remove `{field}` from {section} at {where}"
     value = drift.present if drift.present.lstrip("-").isdecimal() else json.dumps(drift.present)
-    return f"write `{field if kind == 'user' else f'{field}: {value}'}` in {section} at {where}"
+    return f"write `{field if _is_about_existence(drift) else f'{field}: {value}'}` in {section} at {where}"

@@ -172,6 +172,8 @@ class Declared(NamedTuple):
     """By kind and name, the undeclared resources that stay because they are drift."""
     kept_passwords: frozenset[str] = frozenset()
     removals: Removals = Removals()
+    checks_drift: bool = False
+    """The plan also compares what no apply would revert."""
     unmanaged: tuple[OwnerScope, ...] = ()
     parameters: Mapping[str, Any] = {}
     reads_users: bool = False

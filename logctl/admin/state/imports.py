@@ -25,10 +25,11 @@ from logctl.admin.state.drift_guard import read_last_applied
 from logctl.admin.state.drift_text import with_decisions
 from logctl.admin.state.files import KINDS, SECTIONS, Declared, load_state, noun_of, read_acls, read_quotas, resource_of
 from logctl.admin.state.hooks import StateFormat
-from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
+from logctl.admin.state.kind_plan import KindPlan, compared_undeclared, empty_kind_plan
 from logctl.admin.state.locations import FileLocations
 from logctl.admin.state.owners import Ownership
 from logctl.admin.state.plan import ApplyState, ServiceOperations
+from logctl.admin.state.remarks import is_first_apply
 from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.unfinished_signs import may_have_unfinished_work
@@ -96,7 +97,11 @@ class ApplyFiles(NamedTuple):
     reverts: tuple[str, ...] = ()
     taken_over: tuple[str, ...] = ()
     checks_drift: bool = False
-    """The plan fails without the last applied values, because it would find no drift."""
+    """The plan lists all drift, and fails without the last applied values. `as_drift_check` sets this field."""
+
+    def as_drift_check(self) -> ApplyFiles:
+        """Return the operation that lists all drift and reverts none."""
+        return self._replace(checks_drift=True, on_drift=OnDrift.KEEP, reverts=(), set_passwords=False)
 
     def check(self) -> None:
         """The files are read once, by `resolve`: one may be stdin."""
@@ -104,7 +109,7 @@ class ApplyFiles(NamedTuple):
 
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
-        declared = self._declared()
+        declared = self._declared()._replace(checks_drift=self.checks_drift)
         _require_apis(session, declared)
         reads_journal = may_have_unfinished_work(session, declared.topics)
         moves = factor_changes(session, declared, self.move_limits, may_be_throttled=reads_journal)
@@ -173,7 +178,7 @@ class ApplyFiles(NamedTuple):
         """Whether the applied values are read. Files with only the sections of services need no broker."""
         kinds = {kind for kind in (*KINDS, *SECTIONS) if declared.concerns(kind)}
         is_for_services = bool(kinds) and kinds <= SECTIONS.keys()
-        options = (self.on_drift, self.prune, self.reverts, self.taken_over, self.checks_drift)
+        options = (self.on_drift, self.prune, self.reverts, self.taken_over)
         return not is_for_services or any(options)
 
     def _services(self, session: Session, declared: Declared) -> ServiceOperations | None:
@@ -192,7 +197,7 @@ class ApplyFiles(NamedTuple):
                     raise
                 _report_unread(operations.report, declared, kinds, error)
         session.deadline.renew()
-        for section, name, owner in operations.report.removed:
+        for section, name, owner in compared_undeclared(operations.report, declared):
             operations.compared.append(Compared(resource_of(section, str(name)), owner, {}, {EXISTENCE: SET}, True))
         return operations
 
@@ -210,16 +215,19 @@ class ApplyFiles(NamedTuple):
         if not (kept := [difference for difference in drift if difference.is_kept]):
             return operations
         keeping = self._services(session, declaring_drift(declared, kept, operations.compared))
-        return (keeping or ServiceOperations([], [], empty_kind_plan(), []))._replace(compared=operations.compared)
+        keeping = keeping or ServiceOperations([], [], empty_kind_plan(), [])
+        keeping.report.staying.update(operations.report.staying)
+        return keeping._replace(compared=operations.compared)
 
 
 def _require_earlier_apply(ownership: Ownership, last: LastApplied) -> None:
     """Raise OperationFailed if neither the files nor any of their resources has a recorded apply."""
-    if not ownership.was_applied and last.entries.keys().isdisjoint(ownership.declared_names):
+    if is_first_apply(ownership, last):
         raise OperationFailed(
             "drift cannot be found, because no apply of these files is recorded",
-            "apply the files first; another machine sees that apply only with a shared journal and the rights of "
-            "`logctl acl preset team`",
+            "review `logctl state plan` without --fail-on-drift, and adopt hotfixes before you apply the files: the "
+            "first apply, also after a restore, gives back access that a hotfix has withdrawn; another machine sees an "
+            "apply only with a shared journal and the rights of `logctl acl preset team`",
         )
 
 

@@ -31,11 +31,20 @@ class KindPlan(NamedTuple):
     """The names of the records of the undeclared resources that exist, and are not let go."""
     of_others: dict[str, str]
     """The resources that --delete reaches although another file declares them: a clause by the record's name."""
+    staying: dict[tuple[str, Rule | str, str], str]
+    """The undeclared resources that stay, in the form of `removed`, each with the option that would remove it."""
+    unmet: list[str]
+    """Warnings about declarations that do not hold, and that no apply can bring about."""
     uncompared: Sequence[str] = ()
 
 
+def compared_undeclared(part: KindPlan, declared: Declared) -> list[tuple[str, Rule | str, str]]:
+    """Return the undeclared resources that can be drift: those that the plan removes, and in a drift check all."""
+    return [*part.removed, *(part.staying if declared.checks_drift else ())]
+
+
 def empty_kind_plan() -> KindPlan:
-    return KindPlan([], [], [], [], [], [], [], [], set(), {})
+    return KindPlan([], [], [], [], [], [], [], [], set(), {}, {}, [])
 
 
 def removed_fields(
@@ -91,6 +100,7 @@ def _is_pruned(declared: Declared, part: KindPlan, kind: str, thing: Rule | str)
         part.unverified.append(f"{called}, which {holder}, has left these files and stays; apply that file")
     elif not removals.prunes:
         part.left_behind.append(called)
+        part.staying[kind, thing, removals.left_behind[applied_name(resource_of(kind, str(thing)))]] = "--prune"
     return removals.prunes and not holder
 
 
@@ -115,6 +125,7 @@ def _is_deleted(declared: Declared, part: KindPlan, kind: str, thing: Rule | str
         )
     elif not removals.deletes:
         part.strays.append(f"{called}, which is in the scope of owner {claimants[0]} (`scope.{kind}`),")
+        part.staying[kind, thing, claimants[0]] = "--delete"
     return removals.deletes and len(claimants) == 1
 
 

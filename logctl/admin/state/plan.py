@@ -22,21 +22,29 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.acls import acls
-from logctl.admin.changes.drift import Difference
+from logctl.admin.changes.drift import ITERATIONS, Difference
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.quotas import quotas
-from logctl.admin.state.access_plans import declared_rules, needs_new_password, plan_acls, plan_quotas, plan_users
+from logctl.admin.state.access_plans import (
+    declared_rules,
+    needs_new_password,
+    other_iterations,
+    plan_acls,
+    plan_quotas,
+    plan_users,
+)
 from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, undeclared_resources
 from logctl.admin.state.drift_text import unused_reverts, with_decisions
 from logctl.admin.state.entries import DeclaredUser
 from logctl.admin.state.files import SECTIONS, Declared, resource_of
-from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
+from logctl.admin.state.kind_plan import KindPlan, compared_undeclared, empty_kind_plan
 from logctl.admin.state.new_record import new_record
 from logctl.admin.state.owners import Ownership
 from logctl.admin.state.remarks import (
+    first_access_warnings,
     first_apply_warnings,
     of_outdated_checkout,
     repository_warnings,
@@ -134,6 +142,8 @@ class ApplyState(NamedTuple):
             declared = self.declared._replace(removals=removals._replace(reverted_fields=added))
             return self._replace(declared=declared).plan(snapshot)
         drift = with_decisions(comparison.drift(), self.on_drift, self.reverts)
+        if self.declared.checks_drift:
+            drift = self._with_apply_commands(drift, parts)
         state = self
         if kept := [difference for difference in drift if difference.is_kept]:
             state = self._keeping(kept, resources)
@@ -156,6 +166,7 @@ class ApplyState(NamedTuple):
             consequences=(
                 *repository_warnings(self.ownership, last, has_steps=bool(plan.steps)),
                 *first_apply_warnings(edits, last, self.on_drift),
+                *first_access_warnings(edits, self.ownership, last, self.on_drift),
                 *rival_warnings((*edits, *drift), last),
                 *files.consequences,
             ),
@@ -163,6 +174,15 @@ class ApplyState(NamedTuple):
         if plan.steps and last.commits.missing:
             files = of_outdated_checkout(files, last)
         return plan._replace(state_files=files, warnings=(*plan.warnings, *unused_reverts(drift, self.reverts)))
+
+    def _with_apply_commands(self, drift: Sequence[Difference], parts: Sequence[KindPlan]) -> tuple[Difference, ...]:
+        """Return the drift with the command that reaches each resource."""
+        options = {
+            resource_of(kind, str(thing)): f" {option}"
+            for part in parts
+            for (kind, thing, _), option in part.staying.items()
+        }
+        return tuple(entry._replace(apply_command=self.command + options.get(entry.resource, "")) for entry in drift)
 
     def _adopted_topics(self, snapshot: Snapshot, last: LastApplied) -> list[Topic]:
         recorded = {name for name, entry in last.entries.items() if entry.declared}
@@ -178,17 +198,21 @@ class ApplyState(NamedTuple):
         return added
 
     def _compared(self, parts: Sequence[KindPlan], snapshot: Snapshot) -> list[Compared]:
-        """Return the declared resources, and the undeclared resources that the parts remove."""
+        """Return the declared resources, and the undeclared resources that can be drift."""
         logins, resources = users.users_seen(snapshot), []
         for compared in compared_resources(self.declared, snapshot, self.temporary):
             wanted = compared.item and compared.item.wanted
-            if isinstance(wanted, DeclaredUser) and wanted.password is not None:
+            if isinstance(wanted, DeclaredUser) and self.declared.checks_drift:
+                if count := other_iterations(wanted, logins.get(wanted.name)):
+                    compared = compared._replace(unrecorded={ITERATIONS: (str(count), str(wanted.iterations))})
+            elif isinstance(wanted, DeclaredUser) and wanted.password is not None:
                 is_replaced = needs_new_password(wanted, logins.get(wanted.name), self.set_passwords)
                 compared = compared._replace(replaces_password=is_replaced)
             resources.append(compared)
-        removed = (entry for part in parts for entry in part.removed if entry[0] not in SECTIONS)
+        undeclared = (entry for part in parts for entry in compared_undeclared(part, self.declared))
+        of_brokers = (entry for entry in undeclared if entry[0] not in SECTIONS)
         of_services = self.services.compared if self.services else ()
-        return [*resources, *of_services, *undeclared_resources(removed, snapshot, self.temporary)]
+        return [*resources, *of_services, *undeclared_resources(of_brokers, snapshot, self.temporary)]
 
     def _keeping(self, drift: Sequence[Difference], resources: Sequence[Compared]) -> ApplyState:
         """Return the operation for files that declare the drift."""

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.changes.consequence import Consequence, Severity, Urgency, warning
-from logctl.admin.changes.drift import Difference, OnDrift
+from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.journal.applied import applied_name
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 _MATCHES: Final = "the cluster already matches the state files"
 _ONLY_DRIFT: Final = "the cluster differs from the state files only by drift, which is kept"
+_ACCESS_SHOWN: Final = 20
 _OUTDATED: Final = "outdated-checkout"
 _OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
 _PASSWORD_ADVICE: Final = "to apply a changed password, add --set-passwords or run `logctl user alter`"
@@ -55,7 +56,9 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
     else:
         unverified += (f"--delete keeps {thing}; {_OTHER_OWNER_ADVICE}" for thing in of_others)
     keeps_drift = bool(state.declared.kept or state.declared.kept_passwords)
-    note = _unchanged_note(strays, left_behind, unverified, keeps_drift=keeps_drift)
+    unmet = [sentence for part in parts for sentence in part.unmet]
+    note = _unchanged_note(strays, left_behind, unverified, unmet, keeps_drift=keeps_drift)
+    unverified += unmet
     if names := join_names(name for part in parts for name in part.uncompared):
         sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
         if whole.steps or strays or left_behind or unverified or keeps_drift:
@@ -90,6 +93,24 @@ def first_apply_warnings(
         return ()
     message = f"no earlier apply of {join_names(unrecorded)} is recorded, so each difference there is an edit"
     return (warning("first-apply", message, "check that the plan replaces no hotfix"),)
+
+
+def is_first_apply(ownership: Ownership, last: LastApplied) -> bool:
+    """Return whether neither the files nor any of their resources has an apply on record. A restore is no apply."""
+    entries = (last.entries.get(name) for name in ownership.declared_names)
+    return not ownership.was_applied and not any(entry and entry.owner for entry in entries)
+
+
+def first_access_warnings(
+    edits: Sequence[Difference], ownership: Ownership, last: LastApplied, on_drift: str | None
+) -> tuple[Consequence, ...]:
+    """Name the users and ACLs that a first apply creates, if the operator expects hotfixes to be protected."""
+    creations = (edit.resource for edit in edits if edit.field == EXISTENCE and edit.present is None)
+    access = sorted(str(resource) for resource in creations if resource.kind in ("acl", "user"))
+    if not (access and on_drift in (OnDrift.KEEP, OnDrift.REFUSE) and is_first_apply(ownership, last)):
+        return ()
+    message = f"no apply of these files is recorded, so this plan creates {join_names(access, _ACCESS_SHOWN)}"
+    return (warning("first-apply", message, "after a restore, check that no hotfix had withdrawn this access"),)
 
 
 def rival_warnings(differences: Iterable[Difference], last: LastApplied) -> Iterator[Consequence]:
@@ -176,10 +197,17 @@ def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str
 
 
 def _unchanged_note(
-    strays: Sequence[str], left_behind: Sequence[str], unverified: Sequence[str], *, keeps_drift: bool
+    strays: Sequence[str],
+    left_behind: Sequence[str],
+    unverified: Sequence[str],
+    unmet: Sequence[str],
+    *,
+    keeps_drift: bool,
 ) -> str:
     """Return the note of a plan without steps, which claims a match only if nothing was left out or has drifted."""
     remarks = []
+    if unmet:
+        remarks.append(f"the cluster differs from {counted(len(unmet), 'declaration')}, which no apply can change")
     if left_behind:
         remarks.append(f"the files have left {counted(len(left_behind), 'item')} behind, which --prune removes")
         remarks.append("to let go of a resource without removing it, name it under `unmanaged`")
@@ -187,6 +215,6 @@ def _unchanged_note(
         remarks.append(f"the cluster has {counted(len(strays), 'undeclared item')}, which only --delete removes")
     if keeps_drift:
         return "; ".join(["the cluster has drift, which is kept", *remarks]) if remarks or unverified else _ONLY_DRIFT
-    if unverified:
+    if unverified and not unmet:
         remarks.append("the declarations hold, apart from what was left out")
     return "; ".join(remarks) or _MATCHES

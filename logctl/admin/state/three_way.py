@@ -60,8 +60,8 @@ class LastApplied(NamedTuple):
 
 
 class Comparison:
-    """The drift of the declared resources, and of the undeclared resources that the apply would remove. `was_applied`:
-    an apply of these files is recorded."""
+    """The drift of the declared resources, and of the given undeclared resources. `was_applied`: an apply of these
+    files is recorded."""
 
     def __init__(
         self, last: LastApplied, resources: Sequence[Compared], types: Types, removals: Removals, *, was_applied: bool
@@ -100,6 +100,9 @@ class Comparison:
                     yield difference._replace(declaration=_flow_yaml(compared.entry))
                 else:
                     yield compared.shown(difference)
+            for field, (present, declared) in compared.unrecorded.items():
+                where = compared.item.where if compared.item else ""
+                yield Difference(compared.resource, field, present, declared, compared.owner, where)
             if compared.replaces_password and compared.item and self._authors:
                 difference = Difference(compared.resource, PASSWORD, None, SET, compared.owner, compared.item.where)
                 difference = _with_author(difference, self._authors.of_password(compared.resource))
@@ -281,7 +284,8 @@ def _may_delete_records(difference: Difference) -> bool:
 def _with_author(difference: Difference, record: JournalledPlan | None, *, may_be_apply: bool = False) -> Difference:
     if record is None or (record.is_of_state_files and not may_be_apply):
         return difference
-    return difference._replace(author=Author(record.plan_id, record.by, record.at, record.login))
+    rules = tuple(dict.fromkeys(rule for override in record.overrides for rule in override["broken_rules"]))
+    return difference._replace(author=Author(record.plan_id, record.by, record.at, record.login, rules))
 
 
 def _flow_yaml(entry: Mapping[str, object]) -> str:

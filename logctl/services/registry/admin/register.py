@@ -56,7 +56,7 @@ class RegisterArguments(SchemaArguments):
 class RegisterSchema(NamedTuple):
     """`origin` names the schema in messages. For a plan with earlier steps: `level` is the level that they give the
     subject, and `pending` are the subjects that they register; a schema that refers to one of these is checked only by
-    the registry, when its step runs. `is_declared`: by a state file, which expects the schema to be the latest.
+    the registry, when its step runs. `is_declared`: by a state file.
     `is_strict`: a hazard refuses the schema."""
 
     subject: str
@@ -92,7 +92,7 @@ class RegisterSchema(NamedTuple):
             older = f"; the latest version is {latest}" if registered[0] != latest else ""
             notes = (f"{_has_schema(self.subject, *registered)}{older}",)
             ambiguity = (verdict["ambiguity"],) if verdict["ambiguity"] else ()
-            return Plan(title, notes=notes, warnings=(notes if older and self.is_declared else ()) + ambiguity)
+            return Plan(title, notes=notes, warnings=ambiguity)
         refuse_mode(snapshot, self.subject, (*READ_ONLY_MODES, IMPORT))
         if problems := verdict["problems"]:
             raise OperationFailed(

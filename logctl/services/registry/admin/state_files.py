@@ -16,11 +16,13 @@ from graphlib import CycleError, TopologicalSorter
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.documents import Value
+from logctl.admin.changes.drift import LATEST_VERSION
 from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.admin.state.compared import Compared, compared_item
+from logctl.admin.state.drift_text import version_advice
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, Item, OwnerScope
 from logctl.admin.state.hooks import StateFormat
@@ -35,12 +37,14 @@ from logctl.schemas.registry_client import (
     SchemaRegistryClient,
     SchemaSource,
 )
+from logctl.schemas.registry_loader import MissingReference
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.delete import DeleteSchemas
 from logctl.services.registry.admin.register import RegisterSchema
 from logctl.services.registry.admin.schema_files import EXTENSIONS, parse_references, read_schema
 from logctl.services.registry.admin.settings import COMPATIBILITY, SetRegistrySetting
 from logctl.services.registry.admin.subjects import unknown_subject
+from logctl.services.registry.admin.verdict import with_numbered_references
 
 _SUBJECT_FIELDS: Final = ("subject", "file", "schema", "format", "references", "compatibility")
 
@@ -145,7 +149,15 @@ def add_operations(operations: ServiceOperations, session: Session, declared: De
     existing = registry.subjects() if declared.concerns("schemas") else ()
     for item in declared.items:
         if isinstance(item.wanted, DeclaredRegistry | DeclaredSubject):
-            operations.compared.append(_compared(registry, item, item.wanted, existing))
+            compared = _compared(registry, item, item.wanted, existing)
+            if isinstance(item.wanted, DeclaredSubject) and item.wanted.name in existing:
+                versions = _other_latest(registry, item.wanted, next_versions, with_deleted=declared.checks_drift)
+                if versions and declared.checks_drift:
+                    unrecorded = {LATEST_VERSION: (str(versions[0]), str(versions[1].version))}
+                    compared = compared._replace(unrecorded=unrecorded)
+                elif versions:
+                    operations.report.unmet.append(_newer_version_warning(*versions, item.where))
+            operations.compared.append(compared)
             session.deadline.renew()
     if extra := removed_names(operations.report, declared, "schemas", existing):
         refusal = "subject {} is in no state file, but cannot be deleted: a schema in the state files refers to it"
@@ -156,15 +168,44 @@ def add_operations(operations: ServiceOperations, session: Session, declared: De
 def _compared(
     registry: SchemaRegistryClient, item: Item, wanted: DeclaredRegistry | DeclaredSubject, existing: Collection[str]
 ) -> Compared:
-    """Return the existence and the level. A newer version is no drift, because an apply deletes no version."""
+    """Return the existence and the level."""
     name, has_schema = (wanted.name, bool(wanted.source)) if isinstance(wanted, DeclaredSubject) else (None, False)
     is_missing = has_schema and name not in existing
     present = None if is_missing else {"compatibility": wanted.compatibility and registry.level(name)}
 
     def keeping(kept: Mapping[str, Any]) -> object:
-        return wanted._replace(compatibility=kept["compatibility"])
+        keeps_version = LATEST_VERSION in kept
+        declaration = wanted._replace(source=None) if isinstance(wanted, DeclaredSubject) and keeps_version else wanted
+        return declaration._replace(compatibility=kept.get("compatibility", wanted.compatibility))
 
     return compared_item(item, {"compatibility": wanted.compatibility}, present, keeping)
+
+
+def _other_latest(
+    registry: SchemaRegistryClient, subject: DeclaredSubject, changing: Collection[str], *, with_deleted: bool
+) -> tuple[int, RegisteredVersion] | None:
+    """Return the latest version's number and the version with the declared schema, if these differ. A schema that the
+    subject lacks is an edit, and so is a schema that follows the latest version of a `changing` subject."""
+    if subject.source is None:
+        return None
+    if any(entry.version == -1 and entry.subject in changing for entry in subject.source.references):
+        return None
+    try:
+        source = with_numbered_references(registry, subject.source)
+    except MissingReference:
+        return None
+    found = registry.lookup(subject.name, source)
+    if found is None and with_deleted:
+        found = registry.lookup(subject.name, source, deleted=True)
+    latest = max(registry.versions(subject.name), default=None) if found else None
+    return (latest, found) if found and latest and latest != found.version else None
+
+
+def _newer_version_warning(latest: int, declared: RegisteredVersion, where: str) -> str:
+    return (
+        f"subject {declared.subject} already has this schema as version {declared.version}, id {declared.id}; "
+        f"the latest version is {latest}; {version_advice(declared.subject, latest, declared.version, where)}"
+    )
 
 
 def _targets(subject: DeclaredSubject) -> set[str]:

@@ -22,7 +22,9 @@ def values(setting):
 
 
 def journalled(at, *, by_files=False, release="0.7.0"):
-    return SimpleNamespace(plan_id="p", by="b", login=None, at=at, is_of_state_files=by_files, release=release)
+    return SimpleNamespace(
+        plan_id="p", by="b", login=None, at=at, is_of_state_files=by_files, release=release, overrides=[]
+    )
 
 
 def verdict(declared, applied, present, *, unconfirmed=(), author=None, deletes=False):
