@@ -44,7 +44,11 @@ PLUGIN = Plugin(
         "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     },
     address=FLINK,
-    consequences={"mirror-failover": ".sql.admin.queries.failover_effects", "erasure": ".sql.admin.erased_keys"},
+    consequences={
+        "mirror-failover": ".sql.admin.queries.failover_effects",
+        "erasure": ".sql.admin.erased_keys",
+        "repeated-records": ".sql.admin.queries.repeated_input",
+    },
     resources={
         "definition": ".sql.admin.definitions.actions",
         "stream": ".sql.admin.definitions.plans",

@@ -68,9 +68,11 @@ def service_topic_warnings(
     roles = {name: role for name, topic in topics.items() if (role := _lacking_role(session, name, topic))}
     if roles:
         lacking = " and ".join(text for role, text in _PIPELINE_PARTS.items() if role in roles.values())
+        is_counted = "offset" in roles.values() and (DEFINITIONS_TOPIC in roles or _has_queries(session))
+        counting = ", and SQL queries that read a connector's topics as streams would count them again" * is_counted
         yield (
             f"this restore leaves out {lacking}; without them, new queries and connectors would write earlier records "
-            f"again. After this restore, and before you apply SQL scripts or start a Connect worker, run "
+            f"again{counting}. After this restore, and before you apply SQL scripts or start a Connect worker, run "
             f"`{command(list(roles))}`"
         )
     of_queries = [name for name in reasons if name == STATUS_TOPIC or name.startswith(CHANGELOG_PREFIX)]
@@ -86,6 +88,14 @@ def service_topic_warnings(
         yield f"topic {others[0]} is restored only with --topic {others[0]}: {reasons[others[0]]}"
     elif others:
         yield f"restored only with --topic NAME, because they hold the state of services: {', '.join(others)}"
+
+
+def _has_queries(session: Session) -> bool:
+    """Return whether the cluster is known to have SQL queries."""
+    try:
+        return bool(read_definitions(session.cluster, session.deadline).queries)
+    except (AccessDenied, OperationFailed, DeadlineExceeded):
+        return False
 
 
 def _lacking_role(session: Session, name: str, topic: SavedTopic) -> str | None:

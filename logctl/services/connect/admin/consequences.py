@@ -9,8 +9,11 @@ from logctl.admin.changes.consequence import Consequence, note, notes_only
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
+from logctl.services.connect.admin.reads import active_topics
 from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.sink_lag import check_same_cluster
 from logctl.services.connect.admin.status import RUNNING, Connector, read_connectors
+from logctl.services.mirror.admin.repeated_records import repeat_consequences
 
 
 @notes_only
@@ -22,6 +25,18 @@ def connector_consequences(plan: Plan, session: Session) -> Iterator[Consequence
     for step in steps:
         if connector := connectors.get(step.arguments["name"]):
             yield from _ASSESSED[step.action](connector, step)
+
+
+def reset_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what the reset of a source connector's offsets means for other services, if a Kafka cluster is named."""
+    names = [step.arguments["name"] for step in plan.steps if step.action == "connector.reset_offsets"]
+    if not names or not session.cluster.client.bootstrap:
+        return
+    api = ConnectApi(session)
+    for name, connector in read_connectors(api, names).items():
+        if connector.type == "source":
+            check_same_cluster(api, session.deadline)
+            yield from repeat_consequences(session, name, connector.masked, active_topics(api, name) or ())
 
 
 def _running_tasks(connector: Connector) -> list[int | None]:

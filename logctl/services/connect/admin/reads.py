@@ -45,7 +45,7 @@ def described_items(
         {
             **item,
             "group": group_of(connector),
-            "topics": _topics(api, connector.name),
+            "topics": active_topics(api, connector.name),
             "traces": {failure.label: failure.trace for failure in connector.failures if traces},
             "settings": _settings(connector.masked, None) + (_task_settings(api, connector) if task_settings else []),
         }
@@ -68,7 +68,8 @@ def _task_settings(api: ConnectApi, connector: Connector) -> list[ConnectorSetti
     return rows
 
 
-def _topics(api: ConnectApi, name: str) -> list[str] | None:
+def active_topics(api: ConnectApi, name: str) -> list[str] | None:
+    """Return the topics that the workers have seen the connector use; None if they do not tell."""
     with suppress(AccessDenied, OperationFailed, KeyError):  # a worker that does not track topics answers 403
         return sorted(api.get(connector_path(name, "/topics"))[name]["topics"])
     return None

@@ -21,6 +21,7 @@ from logctl.client.service_records import customary_format
 from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import AccessDenied, Cancelled, DeadlineExceeded, LogctlError, OperationFailed
 from logctl.common.system import shell_words
+from logctl.services.mirror.admin.repeated_records import repeat_consequences
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.state_reader import NewestValues
@@ -57,6 +58,9 @@ def connector_consequences(
                     *_start_consequences(connectors, halted, is_source_lost=source is None),
                 ):
                     yield entry._replace(advice=with_commands_for(session.target, entry.advice))
+                for name, settings in connectors.items():
+                    if source is None and not _is_sink(settings):
+                        yield from repeat_consequences(session, name, settings)
             else:
                 yield from left_consequences(connectors, [topic, *offset_topics], copied)
     except (AccessDenied, OperationFailed, DeadlineExceeded) as error:

@@ -171,3 +171,25 @@ def test_queries_that_wait_for_the_failover_are_only_noted(pair: ClusterPair, tm
         settles(lambda: run_command("cluster", "health", "-b", target.address).code, 0, PATIENCE_S)
         fail_over(target)
         assert "--from committed" in health(target, 1, "sql")
+
+
+def test_the_advice_for_a_new_snapshot_emits_each_record_once(pair: ClusterPair, tmp_path: Path) -> None:
+    source, target = pair
+    connectors = {"feed": {"topic": "sales"}, "other": {"topic": "clicks"}, "vague": {}}
+    stored = {
+        f"connector-{name}": json.dumps({"properties": {"connector.class": "Source", **settings}})
+        for name, settings in connectors.items()
+    }
+    source.create("clicks")
+    source.create("connect-configs", 1, {"cleanup.policy": "compact"})
+    source.produce("connect-configs", [NewRecord(key.encode(), text.encode()) for key, text in stored.items()])
+    pair.run_once(*CARRIED, "--topic", "connect-configs")
+    plan = target.logctl("mirror", "failover", "--source-lost", "--dry-run", "-o", "json").json
+    found = {one["fields"]["connector"]: one for one in plan["consequences"] if one["kind"] == "sql-input-repeated"}
+    assert {name: one["fields"]["topics"] for name, one in found.items()} == {"feed": ["sales"], "vague": []}
+    fail_over(target, "--source-lost")
+    with SqlServiceProcess(tmp_path / "sql-target", target.address):
+        for command in re.findall("`logctl ((?!sql query list).*?)`", found["feed"]["advice"]):
+            target.logctl(*shlex.split(command), "-y")
+        sell(target, range(7))  # the new snapshot
+        await_billed(target, range(7))

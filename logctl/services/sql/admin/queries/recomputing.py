@@ -15,7 +15,7 @@ from logctl.wire.primitives import uuid_text
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
-_COSTS: Final = (
+RECOMPUTING_COSTS: Final = (
     "Sink connectors and other groups that read the result topics then get all results again, so empty their "
     "destinations first; a mirror's target keeps the old results too, until you trim it. The trim also deletes rows "
     "of other producers, and results whose input has expired"
@@ -63,7 +63,7 @@ def recovery_advice(
     affected = _affected(failed, queries)
     changes = {query.id: list(result_changes(query, histories, query)) for query in affected}
     reasons = "; ".join(sentence for sentences in changes.values() for sentence in sentences)
-    replacing = f"run {when}: {', '.join(recomputing_steps(failed, queries))}. {_COSTS}"
+    replacing = f"run {when}: {', '.join(recomputing_steps(failed, queries))}. {RECOMPUTING_COSTS}"
     keeping = f"run {when}: {_keeping_steps(failed, has_offsets)}"
     start = f"computing the results again can change them: {reasons}. To" if reasons else "to"
     if any(changes[query.id] for query in affected if query.sink.kind == "STREAM"):
@@ -117,12 +117,15 @@ def _pausing_steps(queries: Sequence[QueryDefinition]) -> Iterator[str]:
         yield "`logctl sql query list` until they have stopped"
 
 
-def recomputing_steps(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> Iterator[str]:
-    """Yield the steps for the failed queries, and for all queries that read or write an emptied result topic."""
+def recomputing_steps(
+    failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition], emptied_inputs: Sequence[str] = ()
+) -> Iterator[str]:
+    """Yield the steps for the failed queries, and for all queries that read or write an emptied result topic. The
+    steps also trim the topics in `emptied_inputs`."""
     affected = _affected(failed, queries)
     pausable = [query for query in affected if query.engine == "logctl"]
     yield from _pausing_steps(affected)
-    for topic in dict.fromkeys(query.sink.topic for query in affected):
+    for topic in dict.fromkeys((*emptied_inputs, *(query.sink.topic for query in affected))):
         yield f"`logctl topic trim {topic} --to-latest`"
     jobs = [query for query in reversed(affected) if query not in pausable]
     for query in (*jobs, *pausable):  # a Flink job still runs, and must end before its input is written again
