@@ -35,12 +35,21 @@ from logctl.wire.primitives import ZERO_UUID
 
 _ROUNDS: Final = 16
 _TOPICS_NAMED: Final = 5
+_CLOSE_WARNING: Final = warning(
+    "close-skips-records",
+    "the copies contain transaction markers, so a consumer built on librdkafka, such as Python's confluent-kafka, can "
+    "commit past unread records when it closes",
+    "in such consumers, set enable.auto.offset.store=false and store each record's offset after processing, or set "
+    "enable.auto.commit=false and commit each processed record",
+)
 
 
 def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the effects on the clients that a failover sends to the target."""
     for step in plan.steps:
         if step.action == "mirror.move_groups":
+            if step.arguments["groups"]:
+                yield _CLOSE_WARNING
             definition = read_mirror(session.cluster, step.arguments["mirror"], session.deadline).definition
             is_lost = step.arguments["source_lost"]
             source = None if is_lost else kept_source(session, definition, step.arguments["source"]).cluster

@@ -11,6 +11,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.plugins import group_prefixes
+from logctl.admin.records.sample import Span, glance
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
@@ -88,7 +89,7 @@ def _passing_groups(
         if is_failover and entry.translation and (again := range(entry.translation.offset, entry.own_commit or 0)):
             repeated.setdefault((entry.group, topic), {})[number] = again
     yield from (_repeated_warning(session, group, topic, ranges) for (group, topic), ranges in repeated.items())
-    for (group, topic), spans in passed.items():
+    for (group, topic), spans in _with_records(session, passed):
         consequence = _passed_warning(group, topic, spans, "moves" if is_failover else "may move")
         advice = with_commands_for(session.target, consequence.advice)
         if not is_failover:  # a group that is behind at the failover reads the records itself
@@ -96,6 +97,18 @@ def _passing_groups(
         yield consequence._replace(advice=advice)
     if groups.failures:
         yield unknown(f"other groups may pass kept records unread: no answer for {join_names(groups.failures)}")
+
+
+def _with_records(
+    session: Session, passed: Mapping[tuple[str, str], Mapping[int, UnmatchedRecords]]
+) -> Iterator[tuple[tuple[str, str], dict[int, UnmatchedRecords]]]:
+    """Yield the spans of each group and topic, without those that were read and hold no committed record."""
+    for (group, topic), spans in passed.items():
+        wanted = {(topic, number): Span(span.first, span.end) for number, span in spans.items()}
+        samples, _ = glance(session.cluster, wanted, session.deadline.at_most(session.deadline.left_s / 4))
+        empty = {number for (_, number), sample in samples.items() if not sample.records}
+        if filled := {number: span for number, span in spans.items() if number not in empty}:
+            yield (group, topic), filled
 
 
 def _read_to(entry: GroupTranslation, own: GroupRecord | None, earlier: GroupRecord | None) -> int:

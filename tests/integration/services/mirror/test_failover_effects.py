@@ -9,8 +9,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.clusters.mirrors import ClusterPair, MirrorSide, cluster_pair
+from confluent_kafka import Producer
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
 from support.command_runner import run_command
+from support.waiting import settles
 
 from logctl.wire.records import NewRecord
 
@@ -23,7 +25,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:
 
 def previewed(side: MirrorSide, kind: str, *words: str) -> list[dict[str, Any]]:
     plan = side.logctl("mirror", *words, "--dry-run", "-o", "json").json
-    return [entry for entry in plan["consequences"] if entry["kind"] == kind]
+    return [entry for entry in plan.get("consequences", ()) if entry["kind"] == kind]
 
 
 def follow(consequence: dict[str, Any], *options: str) -> str:
@@ -137,3 +139,37 @@ def test_a_copy_that_is_not_tiered_is_named(tmp_path: Path) -> None:
         assert "logctl tier enable cold --local-retention 3600000ms --local-size " in entry["advice"]
         pair.target.logctl("mirror", "failover", "cold", "--quiet-period", "1ms", "-y")
         follow(entry, "-y")
+
+
+def test_a_transaction_marker_is_no_kept_record(pair: ClusterPair) -> None:
+    a, b = pair
+    options = "--mirror", "marked", "--topic", "marked", "--group", "marked"
+    a.create("marked")
+    a.fill("marked", 10)
+    a.logctl("record", "consume", "marked", "--group", "marked")
+    pair.run_once(*options)
+    producer = Producer({"bootstrap.servers": a.address, "transactional.id": "marked"})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("marked", b"kept")
+    producer.commit_transaction()
+    settles(lambda: len(a.records("marked")[0]), 11, PATIENCE_S)
+    a.logctl("group", "reset", "marked", "--topic", "marked", "--to-offset", "11", "-y")
+    b.logctl("mirror", "failover", "marked", "--source-lost", "-y")
+    b.fill("marked", 5, first=15)
+    b.logctl("record", "consume", "marked", "--group", "marked")
+    pair.back.run_once(*options, code=1)
+    assert previewed(a, "kept-records-passed", "resume", "marked", "--mirror", "marked") == []
+
+
+def test_groups_that_move_are_warned_of_the_commit_at_close(pair: ClusterPair) -> None:
+    options = "--mirror", "gate", "--topic", "gate", "--group", "gate"
+    pair.source.create("gate")
+    pair.source.fill("gate", 3)
+    pair.run_once(*options)
+    assert previewed(pair.target, "close-skips-records", "failover", "gate") == []
+    pair.source.logctl("record", "consume", "gate", "--group", "gate")
+    pair.run_once(*options)
+    for lost in (), ("--source-lost",):
+        (entry,) = previewed(pair.target, "close-skips-records", "failover", "gate", *lost)
+        assert "enable.auto.offset.store=false" in entry["advice"]
