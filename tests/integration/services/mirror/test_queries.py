@@ -20,6 +20,8 @@ SCRIPT = """
 CREATE STREAM sales (id INT, amount INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON');
 CREATE STREAM billed WITH (KAFKA_TOPIC='billed') AS SELECT id, amount FROM sales;
 """
+AFTER_A_PAUSE = "--quiet-period", "2s"
+"""A running query looks for mirrors after a pause of its input, which the default quiet period always contains."""
 CARRIED = "--topic", "*", "--topic", "_logctl_sql_definitions", "--exclude", "_logctl_sql_status"
 
 
@@ -93,7 +95,7 @@ def test_a_copied_query_continues_at_its_translated_offsets(pair: ClusterPair, t
 def test_the_old_query_does_not_compute_what_a_failback_has_copied(pair: ClusterPair) -> None:
     source, target = pair
     pair.run_once("--exclude", "_logctl*")
-    assert "--topic _logctl_sql_definitions" in fail_over(target)
+    assert "--topic _logctl_sql_definitions" in fail_over(target, *AFTER_A_PAUSE)
     sell(target, range(5, 8))
     results = [NewRecord(None, json.dumps({"id": number, "amount": 1}).encode()) for number in range(5, 8)]
     target.produce("billed", results)  # as the standby's own query does
@@ -111,7 +113,7 @@ def test_the_old_query_does_not_compute_what_a_failback_has_copied(pair: Cluster
 def test_the_old_query_continues_if_the_standby_has_computed_nothing(pair: ClusterPair) -> None:
     source, target = pair
     pair.run_once("--exclude", "_logctl*")
-    fail_over(target)
+    fail_over(target, *AFTER_A_PAUSE)
     sell(target, range(5, 8))
     pair.back.run_once("--exclude", "_logctl*")
     assert "must not continue" not in fail_over(source)
