@@ -34,8 +34,10 @@ UNCLAIMED: Final = Resource("throttle-claims", "the operator's own")
 
 
 class OpenClaim(NamedTuple):
-    """`claim` has only the brokers that answer. `is_running`: a process carries out its plan. `is_needed`: one of its
-    partitions is moving. `unreachable`: the throttled brokers that do not answer. `foreign`: the plan, if it is from
+    """Throttles that a plan has set and not removed.
+
+    `claim` has only the brokers that answer. `is_running`: a process carries out the plan. `is_needed`: a partition of
+    the claim is moving. `unreachable`: the throttled brokers that do not answer. `foreign`: the plan, if it is from
     another machine."""
 
     claim: ThrottleClaim
@@ -59,20 +61,30 @@ def claims_among(
     """Return the claims of these plans that the cluster shows. `with_unread`: or that a silent broker may show."""
     by_id, found = {record.plan_id: record for record in records}, []
     for whole, is_partly_restored in _unrestored(records):
-        record, now = by_id[whole.plan_id], whole.settings(cluster, deadline)
-        unreachable = tuple(broker for broker in whole.rates if Entity("broker", broker) not in now)
-        claim = whole._replace(rates={one: rates for one, rates in whole.rates.items() if one not in unreachable})
+        record, present = by_id[whole.plan_id], whole.settings(cluster, deadline)
+        unreachable = tuple(broker for broker in whole.rates if Entity("broker", broker) not in present)
+        reachable_rates = {broker: rates for broker, rates in whole.rates.items() if broker not in unreachable}
+        claim = whole._replace(rates=reachable_rates)
         if record.is_foreign:
-            claim = claim.without(
-                {(entity.name, name) for entity in now for name in now[entity] if not now[entity][name]}
-            )
-        differing = [entity for entity, values in claim.restored(now).items() if values != now[entity]]
-        shows_it = any(one.kind == "topic" or str(claim.bytes_per_s) in now[one].values() for one in differing)
-        may_differ = claim.adapts or is_partly_restored or record.running
-        if shows_it or (differing and may_differ) or (with_unread and unreachable):
+            unset = {(entity.name, name) for entity, values in present.items() for name in values if not values[name]}
+            claim = claim.without(unset)
+        rate_may_differ = claim.adapts or is_partly_restored or record.running
+        may_be_unread = with_unread and bool(unreachable)
+        if _is_shown(claim, present, rate_may_differ=rate_may_differ) or may_be_unread:
             foreign = record if record.is_foreign else None
             found.append(OpenClaim(claim, record.running, whole.is_needed(cluster, deadline), unreachable, foreign))
     return found
+
+
+def _is_shown(claim: ThrottleClaim, present: ThrottleSettings, *, rate_may_differ: bool) -> bool:
+    """Return whether a topic still lists the claim's replicas, or a broker still has the claim's rate."""
+    for entity, restored in claim.restored(present).items():
+        if restored == present[entity]:
+            continue
+        has_claimed_rate = str(claim.bytes_per_s) in present[entity].values()
+        if entity.kind == "topic" or has_claimed_rate or rate_may_differ:
+            return True
+    return False
 
 
 def is_throttling(cluster: Cluster) -> bool:
@@ -81,7 +93,7 @@ def is_throttling(cluster: Cluster) -> bool:
 
 
 def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleClaim, bool]]:
-    """Claims with the brokers that no step has restored, and whether other brokers were."""
+    """Yield each claim with the brokers that no step has restored, and whether other brokers were restored."""
     claims: dict[str, tuple[ThrottleClaim, bool]] = {}
     for record in sorted(records, key=lambda record: record.changed_at):
         for number, step in enumerate(record.document["steps"]):
@@ -93,15 +105,16 @@ def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleCla
                     claim = claim._replace(adapts=False, lists={})
                 claims[record.plan_id] = claim._replace(plan_id=record.plan_id), False
             elif record.step(number).state == DONE:
-                for owner in claims.keys() & ([claim.plan_id] if claim.plan_id else [record.plan_id, record.undoes]):
-                    whole = claims.pop(owner)[0]
-                    if rest := {one: rates for one, rates in whole.rates.items() if one not in claim.rates}:
+                owners = [claim.plan_id] if claim.plan_id else [record.plan_id, record.undoes]
+                for owner in claims.keys() & owners:
+                    whole, _ = claims.pop(owner)
+                    if rest := {broker: rates for broker, rates in whole.rates.items() if broker not in claim.rates}:
                         claims[owner] = whole._replace(rates=rest, lists={}), True
     yield from claims.values()
 
 
 def observe_claims(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The open claims, and the settings of brokers and topics as they are and as they would be without them."""
+    """Read the open claims, and the settings of brokers and topics with and without those claims."""
     cluster, deadline = session.cluster, session.deadline
     records = cluster_plans(cluster)
     claims = claims_among(records, cluster, deadline)
@@ -110,8 +123,8 @@ def observe_claims(session: Session, names: tuple[str, ...]) -> ObservedStates:
     if UNCLAIMED.name in names:
         settings = throttle_settings(cluster, cluster.brokers, cluster.topic_ids, deadline)
         seen.states[CLAIMS.name] = {**state, "settings": settings}
-        for one in reversed(claims):
-            settings = one.claim.restored(settings)
+        for entry in reversed(claims):
+            settings = entry.claim.restored(settings)
         seen.states[UNCLAIMED.name] = {"settings": settings}
     return seen
 
@@ -121,11 +134,15 @@ def claims_in(snapshot: Snapshot) -> list[OpenClaim]:
 
 
 def claims_ending_with(places: Iterable[TopicPartition], snapshot: Snapshot) -> list[OpenClaim]:
-    """Those that only the running reassignments of these partitions need. A process that waits for them removes its
-    throttles itself."""
+    """Return the claims that only the running reassignments of these partitions need. A process that waits for the
+    reassignments removes its throttles itself."""
     moving, ending = set(map(parse_place, snapshot.states.get(MOVES) or {})), set(places)
-    needed = ((one, moving.intersection(one.claim.places)) for one in claims_in(snapshot) if one.is_needed)
-    return [one for one, needed_by in needed if needed_by and needed_by <= ending and not one.is_running]
+    found = []
+    for entry in claims_in(snapshot):
+        needed_by = moving.intersection(entry.claim.places)
+        if entry.is_needed and not entry.is_running and needed_by and needed_by <= ending:
+            found.append(entry)
+    return found
 
 
 def present_settings(snapshot: Snapshot) -> ThrottleSettings:
@@ -137,7 +154,7 @@ def unclaimed_settings(snapshot: Snapshot) -> ThrottleSettings:
 
 
 def foreign_throttle_warnings(snapshot: Snapshot) -> tuple[str, ...]:
-    """For rates of brokers that no plan of this journal has set."""
+    """Return a warning if brokers have rates that no plan of this journal has set."""
     brokers = broker_rates(unclaimed_settings(snapshot))
     if not brokers:
         return ()
@@ -158,23 +175,26 @@ def running_elsewhere(claims: Iterable[OpenClaim]) -> list[str]:
 
 
 def restoration(claims: Iterable[OpenClaim]) -> Plan:
-    """The steps that put back what these plans have set. Undoing one does not bring a forgotten throttle back."""
+    """Return the plan that puts back what these claims have set. Its undo brings no forgotten throttle back."""
     changes, steps, warnings = [], [], []
-    for claim, _, _, unreachable, foreign in claims:
+    for entry in claims:
+        claim = entry.claim
         warnings += [
             f"broker {broker} does not answer and keeps the replication throttle of reassignment {claim.plan_id}; "
             "run `logctl reassign throttle clear` once the broker is running"
-            for broker in unreachable
+            for broker in entry.unreachable
         ]
         sentence = f"remove the throttles of reassignment {claim.plan_id}"
         earlier = [
             f"{name}={text} on broker {broker}"
             for broker, rates in claim.rates.items()
             for name, text in rates.items()
-            if foreign and text
+            if entry.foreign and text
         ]
-        sentence += f", and set {', '.join(earlier)}" * bool(earlier)
-        risk = Risk.DISRUPTIVE if earlier else Risk.SAFE
+        risk = Risk.SAFE
+        if earlier:  # the rates come from another machine's plan, which may be forged
+            sentence += f", and set {', '.join(earlier)}"
+            risk = Risk.DISRUPTIVE
         lift = Undo(restore_throttles.name, sentence, ClaimArguments(claim=claim._asdict()), risk)
         changes.append(Change(claim.resource, {}, {}))
         steps.append(Step(*lift, (claim.resource,), lift))
@@ -188,11 +208,12 @@ def minimum_restoration(
     partitions of the topic than `ending` are moving. `topics`: restore only these topics."""
     lowerings: dict[str, OpenLowering] = (snapshot.states.get(CLAIMS) or {}).get("lowerings", {})
     moving = {topic for topic, _ in set(map(parse_place, snapshot.states.get(MOVES) or {})).difference(ending)}
-    due = {
-        topic: entry
-        for topic, entry in lowerings.items()
-        if not entry.record.running and topic not in moving and (topics is None or topic in topics)
-    }
+    due = {}
+    for topic, entry in lowerings.items():
+        is_selected = topics is None or topic in topics
+        is_needed = entry.record.running or topic in moving
+        if is_selected and not is_needed:
+            due[topic] = entry
     risk = Risk.DISRUPTIVE if any(entry.record.is_foreign for entry in due.values()) else Risk.SAFE
     return plan_of(restoring_step({topic: entry.lowering for topic, entry in due.items()})._replace(risk=risk))
 

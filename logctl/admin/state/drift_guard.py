@@ -36,7 +36,9 @@ def read_last_applied(
 ) -> LastApplied | None:
     """Return the last applied values, or None if they cannot be read.
     Raises OperationFailed if the operator's choice depends on them."""
-    cluster = session.cluster if session.cluster.cluster_id else identified_cluster(session)
+    cluster = session.cluster
+    if not cluster.cluster_id:
+        cluster = identified_cluster(session)
     protects = on_drift in (OnDrift.KEEP, OnDrift.REFUSE)
     try:
         if (outage := APPLIED.outage(cluster)) and not isinstance(outage, AccessDenied):
@@ -55,7 +57,9 @@ def read_last_applied(
             ) from None
         cluster.warn_operator(message)
         return None
-    unshared = {entry.name for entry, by in stored if by is None} if not outage and is_shared(cluster) else set()
+    unshared: set[str] = set()
+    if not outage and is_shared(cluster):
+        unshared = {entry.name for entry, author in stored if author is None}
     return LastApplied(
         newest_entries(stored), partial(Authors, session), unshared, keeps_unrecorded=protects and is_shared(cluster)
     )
@@ -64,7 +68,9 @@ def read_last_applied(
 def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     """Return the plan with its drift as consequences, and with the refusal for a run without a prompt."""
     files = plan.state_files or StateFiles()
-    drift = _drift_of_saved_plan(plan, files, session) if files.drift is None else files.drift
+    drift = files.drift
+    if drift is None:
+        drift = _drift_of_saved_plan(plan, files, session)
     if files.on_drift is None and plan.topics_losing_records:
         files = refused_if_outdated(files)
         plan = plan._replace(state_files=files)
@@ -74,7 +80,7 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     undecided = [entry for entry in reverted if not entry.is_chosen]
     if undecided and files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
         raise refusal("the plan would revert drift", undecided)
-    at_risk = plan.topics_losing_records if reverted else ()
+    at_risk = plan.topics_losing_records
     harms = {entry: _harm(entry, at_risk) for entry in reverted}
     unconfirmed = {entry: harm for entry, harm in harms.items() if harm and not entry.is_chosen}
     refused: Declined | None = None
@@ -103,22 +109,31 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
 def _harm(drift: Difference, at_risk: Collection[str]) -> str:
     """Return what the revert does that -y does not confirm; else ''. --delete asks for the deletion of a stray topic,
     but a topic that a colleague's unmerged files declare is no stray."""
-    kind, name = drift.resource
-    if kind == "topic":
+    if drift.resource.kind == "topic":
         is_declared_retention = drift.field in _RETENTION and bool(drift.where)
         is_unmerged_topic = drift.field == EXISTENCE and drift.is_unmerged
-        return "deletes records" if (is_declared_retention or is_unmerged_topic) and name in at_risk else ""
-    if kind not in ("acl", "user") or not drift.author:
-        return ""
-    is_denial = kind == "acl" and name.startswith("deny ")
-    has_withdrawn_access = drift.present == SET if is_denial else drift.present is None
-    return "gives back withdrawn access" if has_withdrawn_access else ""
+        if (is_declared_retention or is_unmerged_topic) and drift.resource.name in at_risk:
+            return "deletes records"
+    elif drift.author and _withdraws_access(drift):
+        return "gives back withdrawn access"
+    return ""
+
+
+def _withdraws_access(drift: Difference) -> bool:
+    """Whether the drift is an added deny ACL, or a removed allow ACL, user or password."""
+    kind, name = drift.resource
+    if kind == "acl" and name.startswith("deny "):
+        return drift.present == SET
+    return kind in ("acl", "user") and drift.present is None
 
 
 def _drift_of_saved_plan(plan: Plan, files: StateFiles, session: Session) -> tuple[Difference, ...]:
     """Compare the values that the plan replaces, which the cluster is known to have still."""
     began_s = time.monotonic()
-    if not plan.changes or plan.wants.needs_no_broker or not (last := read_last_applied(session, files.on_drift)):
+    if not plan.changes or plan.wants.needs_no_broker:
+        return ()
+    last = read_last_applied(session, files.on_drift)
+    if not last:
         return ()
     owners, known = state_file_owners(plan.title), {entry.owner for entry in last.entries.values()}
     owner = min(owners, key=known.__contains__)

@@ -78,28 +78,7 @@ class Comparison:
     def drift(self) -> Iterator[Difference]:
         """Yield all drift, with the authors that the journal has."""
         for compared in self._resources:
-            is_recreated, deletion = self._recreation(compared)
-            is_restored = is_recreated and self._is_restored(compared)
-            is_recreated = is_recreated and not is_restored
-            has_rivals = applied_name(compared.resource) in self._last.rivals
-            for difference in self._drift.get(compared.resource, {}).values():
-                stays = self._stays(compared, difference)
-                if stays and not self._knows_all_fields(compared):
-                    continue
-                difference = difference._replace(
-                    is_edited=self._is_edited(compared, difference) and not self._is_overruled(compared),
-                    is_recreated=is_recreated,
-                    is_restored=is_restored and difference.field == "partitions",
-                    is_added=stays,
-                    is_unmerged=self._is_unmerged(compared, difference),
-                )
-                may_be_apply = is_recreated or has_rivals or self._is_unmerged(compared, difference)
-                author = deletion if is_recreated else self._author(difference)
-                difference = _with_author(difference, author, may_be_apply=may_be_apply)
-                if compared.entry:
-                    yield difference._replace(declaration=_flow_yaml(compared.entry))
-                else:
-                    yield compared.shown(difference)
+            yield from self._drift_of_fields(compared)
             for field, (present, declared) in compared.unrecorded.items():
                 where = compared.item.where if compared.item else ""
                 yield Difference(compared.resource, field, present, declared, compared.owner, where)
@@ -109,12 +88,39 @@ class Comparison:
                 if difference.author:
                     yield difference
 
+    def _drift_of_fields(self, compared: Compared) -> Iterator[Difference]:
+        """Yield the drift of one resource in the fields that an apply records."""
+        was_deleted, deletion = self._recreation(compared)
+        is_restored = was_deleted and self._is_restored(compared)
+        is_recreated = was_deleted and not is_restored
+        has_rivals = applied_name(compared.resource) in self._last.rivals
+        for difference in self._drift.get(compared.resource, {}).values():
+            stays = self._stays(compared, difference)
+            if stays and not self._knows_all_fields(compared):
+                continue
+            is_unmerged = self._is_unmerged(compared, difference)
+            difference = difference._replace(
+                is_edited=self._is_edited(compared, difference) and not self._is_overruled(compared),
+                is_recreated=is_recreated,
+                is_restored=is_restored and difference.field == "partitions",
+                is_added=stays,
+                is_unmerged=is_unmerged,
+            )
+            author = deletion if is_recreated else self._author(difference)
+            difference = _with_author(difference, author, may_be_apply=is_recreated or has_rivals or is_unmerged)
+            if compared.entry:
+                yield difference._replace(declaration=_flow_yaml(compared.entry))
+            else:
+                yield compared.shown(difference)
+
     def edits(self) -> Iterator[Difference]:
         """Yield the other differences that the apply removes."""
         for compared in self._resources:
             drift = self._drift.get(compared.resource, {})
             edits = {entry.field: entry for entry in self._differences(compared) if entry.field not in drift}
-            for edit in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
+            if EXISTENCE in edits:  # a creation or a deletion includes the other fields
+                edits = {EXISTENCE: edits[EXISTENCE]}
+            for edit in edits.values():
                 if not self._stays(compared, edit):
                     yield compared.shown(edit)
 
@@ -125,13 +131,14 @@ class Comparison:
         if resource.kind != "topic" or not (compared.item and compared.present and entry):
             return False, None
         has_reverts = any(not self._stays(compared, difference) for difference in drift.values())
-        deletion = self._authors.of_deletion(resource) if self._authors and has_reverts else None
-        if deletion and deletion.at > entry.at:
-            return True, deletion
+        if has_reverts and self._authors:
+            deletion = self._authors.of_deletion(resource)
+            if deletion and deletion.at > entry.at:
+                return True, deletion
         if "partitions" not in drift or applied_name(resource) in self._last.rivals:
             return False, None  # with rivals, the recorded count may never have been applied
-        present, applied = (as_integer(values.get("partitions") or "0") for values in (compared.present, entry.values))
-        return (present or 0) < (applied or 0), None
+        has_fewer_partitions = _partition_count(compared.present) < _partition_count(entry.values)
+        return has_fewer_partitions, None
 
     def _is_restored(self, compared: Compared) -> bool:
         return self._authors is not None and self._authors.has_restored(compared.resource, compared.topic_id)
@@ -153,11 +160,14 @@ class Comparison:
         return not self._removals.removes_field(name, difference.field, is_complete=compared.is_complete)
 
     def _is_edited(self, compared: Compared, difference: Difference) -> bool:
+        """Whether the file has changed the field since the last apply from the default branch."""
         entry, field = self._entry(compared), difference.field
         declared = stored_value(field, difference.declared)
         if field in (marks := self._marks(compared)):
             return not is_same(field, declared, marks[field], self._types)
-        return bool(entry and entry.declared and not is_same(field, declared, entry.values.get(field), self._types))
+        if not (entry and entry.declared):
+            return False
+        return not is_same(field, declared, entry.values.get(field), self._types)
 
     def _author(self, difference: Difference) -> JournalledPlan | None:
         return self._authors.of(difference) if self._authors else None
@@ -165,7 +175,9 @@ class Comparison:
     def _entry(self, compared: Compared) -> Applied | None:
         """Return the last applied values, unless the resource had left both the files and the cluster."""
         entry = self._last.entries.get(applied_name(compared.resource))
-        return entry if entry and (entry.declared or compared.present or self._marks(compared)) else None
+        if entry and (entry.declared or compared.present or self._marks(compared)):
+            return entry
+        return None
 
     def _marks(self, compared: Compared) -> Values:
         return self._last.checkout.binding_marks(self._last.entries.get(applied_name(compared.resource)))
@@ -173,15 +185,18 @@ class Comparison:
     def _is_unmerged(self, compared: Compared, difference: Difference) -> bool:
         """Whether an apply from outside the default branch has replaced the value that was declared before."""
         marks, field = self._marks(compared), difference.field
-        if field in marks and self._last.checkout.differs and self._is_edited(compared, difference):
+        if field not in marks:
+            return False
+        if self._last.checkout.differs and self._is_edited(compared, difference):
             return False  # this working copy has changed the field too
-        return field in marks and not is_same(field, stored_value(field, difference.present), marks[field], self._types)
+        return not is_same(field, stored_value(field, difference.present), marks[field], self._types)
 
     def _differences(self, compared: Compared) -> Iterator[Difference]:
         """Yield the differing fields. Of a resource that is missing, or that no file ever had, only the existence."""
         declared, present = compared.declared, compared.present
         is_missing = EXISTENCE in declared and not present
-        is_unknown = not self._entry(compared) or self._marks(compared).get(EXISTENCE, SET) is None
+        was_created_unmerged = self._marks(compared).get(EXISTENCE, SET) is None
+        is_unknown = not self._entry(compared) or was_created_unmerged
         is_stray = EXISTENCE in present and not declared and is_unknown
         fields: Iterable[str] = [EXISTENCE]
         if not (is_missing or is_stray):
@@ -216,9 +231,12 @@ class Comparison:
     def _is_unrecorded_drift(self, compared: Compared, difference: Difference, entry: Applied | None) -> bool:
         """Decide about a field that no apply has recorded. Its first declaration is an edit, unless release 0.6.0 would
         protect the present value."""
-        if not compared.declared or (self._last.keeps_unrecorded and _may_delete_records(difference)):
+        is_stray = not compared.declared
+        protects_records = self._last.keeps_unrecorded and _may_delete_records(difference)
+        if is_stray or protects_records:
             return True
-        if (entry and entry.owner) or self._was_applied or not self._authors:
+        has_recorded_apply = bool(entry and entry.owner) or self._was_applied
+        if has_recorded_apply or not self._authors:
             return False
         is_unmanaged = difference.declared is None and not compared.is_complete
         return not is_unmanaged and self._authors.is_earlier_hotfix(difference)
@@ -232,10 +250,11 @@ class Comparison:
                 values, unconfirmed = self._values_after(compared, old, kept)
                 earlier = self._removals.earlier_fields.get(name, ())
                 undeclared = (field for field in compared.present if field not in (*compared.declared, *OPTIONAL))
+                is_first_record = not old.owner
                 new = old._replace(
                     values=values,
                     is_complete=compared.is_complete,
-                    has_all_fields=old.has_all_fields or old.is_complete or compared.is_complete or not old.owner,
+                    has_all_fields=old.has_all_fields or old.is_complete or compared.is_complete or is_first_record,
                     unconfirmed=unconfirmed,
                     declared=sorted(compared.declared),
                     dropped=sorted(field for field in undeclared if field in earlier),
@@ -260,11 +279,13 @@ class Comparison:
         unconfirmed = {}
         for difference in self._differences(compared):
             field, present = difference.field, stored_value(difference.field, difference.present)
+            stays = self._stays(compared, difference)
             if field in drift:
-                if self._stays(compared, difference) or (compared.resource, field) in kept:
-                    has_own_value = _has_field(old, field) and not self._is_overruled(compared)
-                    values[field] = old.values.get(field) if has_own_value else values.get(field)
-            elif self._stays(compared, difference):
+                remains_drift = stays or (compared.resource, field) in kept
+                has_own_value = _has_field(old, field) and not self._is_overruled(compared)
+                if remains_drift and has_own_value:
+                    values[field] = old.values.get(field)
+            elif stays:
                 values[field] = present
             else:
                 unconfirmed[field] = present
@@ -278,7 +299,13 @@ def _may_delete_records(difference: Difference) -> bool:
     if difference.field not in LIMITS:
         return difference.field == POLICY
     present, declared = as_integer(difference.present) or 0, as_integer(difference.declared) or 0
-    return declared >= 0 and (present < 0 or declared < present)
+    if declared < 0:  # no limit
+        return False
+    return present < 0 or declared < present
+
+
+def _partition_count(values: Mapping[str, str | None]) -> int:
+    return as_integer(values.get("partitions")) or 0
 
 
 def _with_author(difference: Difference, record: JournalledPlan | None, *, may_be_apply: bool = False) -> Difference:
