@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from logctl.admin.changes.effect import StepEffects
+from logctl.admin.changes.effect import StepEffects, TopicChange
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.resource_kinds import find_action
 from logctl.admin.contexts.session import Session
@@ -23,6 +23,8 @@ class ActionFacts:
     """'KIND.VERB'. Plans and journals store the name, so it never changes once it is released."""
     effects: StepEffects | None = None
     """Decide the step's risk and warnings. Without them, as for machines and services, the planner's risk stays."""
+    topic_change: Callable[[Any], TopicChange] | None = None
+    """Reads from a step's arguments what the step does to topics. Without it, the forecast leaves the step out."""
     apis: tuple[str, ...] = ()
     """The Kafka APIs that the cluster must offer."""
     words: str = ""

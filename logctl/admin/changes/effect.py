@@ -10,6 +10,23 @@ from logctl.admin.changes.snapshot import Observe, Resource, State
 
 if TYPE_CHECKING:
     from logctl.admin.changes.topic_transition import TopicTransition
+    from logctl.client.admin.configs import Entity
+
+
+class TopicChange(NamedTuple):
+    """What a step does to topics and to the settings that topics inherit. The forecast follows these fields."""
+
+    created: Mapping[str, Any] | None = None
+    """The new topic, as the arguments of `topic.create` describe it."""
+    keeps_existing: bool = False
+    """The topic is created only if it does not exist."""
+    deleted: str | None = None
+    placed: Mapping[str, Mapping[int, tuple[int, ...]]] = {}
+    """The topics that get partitions or other replicas, with the replicas that the step gives."""
+    partitions: int | None = None
+    """The new number of partitions of the topics in `placed`."""
+    edits: Sequence[tuple[Entity, Mapping[str, Any]]] = ()
+    """The edited settings of topics and brokers."""
 
 
 class Effect(NamedTuple):

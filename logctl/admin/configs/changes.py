@@ -17,7 +17,7 @@ from logctl.admin.changes.config_values import entries_of, same_value, unset_val
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
-from logctl.admin.configs.effects import setting_effects
+from logctl.admin.configs.effects import setting_change, setting_effects
 from logctl.admin.configs.listing import LIST_HINT
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
@@ -323,6 +323,7 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
 @action(
     "config.change",
     setting_effects,
+    setting_change,
     apis=("IncrementalAlterConfigs",),
     words="change settings",
     validates=True,

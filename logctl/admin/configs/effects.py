@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from logctl.admin.changes.effect import Effect, StepContext
+from logctl.admin.changes.effect import Effect, StepContext, TopicChange
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicTransition
@@ -26,6 +26,10 @@ def setting_edits(arguments: Mapping[str, Any]) -> Iterator[tuple[Entity, Mappin
     for part in arguments.get("each") or [arguments]:
         if edits := {name: edit for name, edit in part["changes"].items() if name not in OF_A_MOVE}:
             yield Entity(part["kind"], part["name"]), edits
+
+
+def setting_change(arguments: Mapping[str, Any]) -> TopicChange:
+    return TopicChange(edits=[*setting_edits(arguments)])
 
 
 def setting_effects(arguments: Mapping[str, Any], context: StepContext) -> Iterator[Effect]:

@@ -12,10 +12,11 @@ from copy import copy
 from itertools import chain
 from typing import Any, Final
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.config_values import entries_of
+from logctl.admin.changes.effect import TopicChange
 from logctl.admin.changes.operation import Step, Undo
 from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, TopicTransition
-from logctl.admin.configs.effects import setting_edits
 from logctl.admin.configs.file_defaults import FILE_DEFAULTS, FileDefaultsChange
 from logctl.admin.configs.inheritance import BROKER_SETTINGS, STATIC, TOPIC_SETTINGS
 from logctl.admin.configs.losses import LIMITS, POLICY
@@ -49,18 +50,20 @@ class TopicForecast:
         names, settings, reaches_all = set[str](), {*_ALWAYS_READ}, False
         for step in steps:
             with suppress(LookupError, TypeError, ValueError, AttributeError):  # `advance` raises for such a step
-                for entity, edits in _topic_edits(step):
-                    names.update([entity.name] if entity.kind == "topic" else ())
+                change = _topic_change(step)
+                for entity, edits in _topic_edits(change):
                     settings.update(edits)
-                    reaches_all |= entity.kind != "topic"
-                if change := step.arguments.get(FILE_DEFAULTS):
-                    settings.update(change["after"])
+                    if entity.kind == "topic":
+                        names.add(entity.name)
+                    else:
+                        reaches_all = True
+                if file_change := step.arguments.get(FILE_DEFAULTS):
+                    settings.update(file_change["after"])
                     reaches_all |= self._reader.is_answering
-                if creation := _creation_if_absent(step):
-                    names.add(creation["name"])
+                if change.created and (change.keeps_existing or self._is_complete):
+                    names.add(change.created["name"])
                 if self._is_complete:
-                    names.update(_reshaped(step))
-                    names.update([step.arguments["name"]] if step.action == "topic.create" else ())
+                    names.update(change.placed)
         wanted = None if self._is_complete else sorted(settings)
         if reaches_all:
             self._reader.load_all(wanted)
@@ -71,36 +74,35 @@ class TopicForecast:
         transitions = [*self.transitions(step)]
         self.changed.update((transition.after.name, transition.after) for transition in transitions)
         self.changed.pop(OTHER_TOPICS, None)
-        if step.action == "topic.delete":
-            self.changed[step.arguments["name"]] = None
-        for entity, edits in _topic_edits(step):
+        change = _topic_change(step)
+        if change.deleted is not None:
+            self.changed[change.deleted] = None
+        for entity, edits in _topic_edits(change):
             if entity.kind != "topic":
                 self._broker_edits = self._with_broker_edits(entity, edits)
-        if change := step.arguments.get(FILE_DEFAULTS):
-            file = Entity(STATIC, str(change["broker"]))
-            self._broker_edits = {**self._broker_edits, file: self._broker_edits.get(file, {}) | change["after"]}
+        if file_change := step.arguments.get(FILE_DEFAULTS):
+            file = Entity(STATIC, str(file_change["broker"]))
+            self._broker_edits = {**self._broker_edits, file: self._broker_edits.get(file, {}) | file_change["after"]}
         return transitions
 
     def transitions(self, step: Step | Undo) -> Iterator[TopicTransition]:
         """Yield what the step would make of each topic that remains, without applying the step."""
-        creation = step.arguments if step.action == "topic.create" else _creation_if_absent(step)
-        if creation and (step.action == "topic.create" or self._topic(creation["name"]) is None):
-            created = self._created(creation)
-            yield TopicTransition(None, created, Entity("topic", created.name), frozenset(created.own))
-        for name, placed in _reshaped(step).items():
+        change = _topic_change(step)
+        if change.created:
+            is_kept = change.keeps_existing and self._topic(change.created["name"]) is not None
+            if not is_kept:
+                created = self._created(change.created)
+                yield TopicTransition(None, created, Entity("topic", created.name), frozenset(created.own))
+        for name, placed in change.placed.items():
             if before := self._topic(name):
-                replicas, partitions = {**before.replicas, **placed}, step.arguments.get("total", before.partitions)
-                unplaced = [before.replication_factor] if len(replicas) < before.partitions else []
-                factor = min([*map(len, replicas.values()), *unplaced], default=0)
-                after = before._replace(partitions=partitions, replication_factor=factor, replicas=replicas)
-                yield TopicTransition(before, after, Entity("topic", name))
-        for entity, edits in _topic_edits(step):
+                yield TopicTransition(before, _reshaped(before, placed, change.partitions), Entity("topic", name))
+        for entity, edits in _topic_edits(change):
             if entity.kind != "topic":
                 yield from self._inheriting(entity, edits)
             elif before := self._topic(entity.name):
                 yield TopicTransition(before, self._configured(before, edits), entity, frozenset(edits))
-        if change := step.arguments.get(FILE_DEFAULTS):
-            yield from self._inheriting_from_file(change)
+        if file_change := step.arguments.get(FILE_DEFAULTS):
+            yield from self._inheriting_from_file(file_change)
 
     def _topic(self, name: str) -> TopicState | None:
         return self.changed.get(name, self._reader.topics.get(name))
@@ -111,11 +113,12 @@ class TopicForecast:
         partitions = len(replicas) or arguments.get("partitions") or 0
         factor = min(map(len, replicas.values()), default=arguments.get("replication_factor") or 0)
         defaults = self._defaults(self._reader.running[0], self._broker_edits)
-        if (namesake := self._reader.topics.get(name)) and partitions and factor:  # the controller would refuse
+        has_counts, namesake = partitions and factor, self._reader.topics.get(name)
+        if namesake and has_counts:  # the controller would refuse to validate an existing name
             defaults = {setting: value for setting, value in namesake.inherited.items() if value} | defaults
-        elif not (partitions and factor and POLICY in defaults) or self._is_complete:
-            validated = self._reader.validated_defaults(name, partitions, factor)
-            defaults = validated | defaults | {count: validated[count] for count in (PARTITIONS, FACTOR) if validated}
+        elif not has_counts or POLICY not in defaults or self._is_complete:
+            if validated := self._reader.validated_defaults(name, partitions, factor):
+                defaults = validated | defaults | {PARTITIONS: validated[PARTITIONS], FACTOR: validated[FACTOR]}
         default_partitions, default_factor = (max(0, int(defaults.pop(count, 0))) for count in (PARTITIONS, FACTOR))
         topic = TopicState(name, partitions or default_partitions, factor or default_factor, replicas, {}, defaults)
         return self._configured(topic._replace(is_new=True), arguments.get("configs", {}))
@@ -163,8 +166,9 @@ class TopicForecast:
             levels = self._levels(broker, edited) if entity == ALL_BROKERS else {}
             names = (name for name in edits if levels.get(name, {}).get("broker") is None)
             alike.setdefault(tuple((name, old.get(name), new.get(name)) for name in names), []).append(broker)
-        for values, group in filter(lambda item: item[0], alike.items()):
-            yield from self._reached(entity, values, group, self._defaults(group[0], self._broker_edits), brokers)
+        for values, group in alike.items():
+            if values:
+                yield from self._reached(entity, values, group, self._defaults(group[0], self._broker_edits), brokers)
 
     def _inheriting_from_file(self, change: FileDefaultsChange) -> Iterator[TopicTransition]:
         """Yield the transitions that a broker's next start brings. A dynamic value hides the file's value. The file's
@@ -210,37 +214,43 @@ class TopicForecast:
 
 def _edited(name: str, value: str | None, edit: Any) -> str | None:
     """Return an entity's own value after an edit. Brokers edit a list without an own value from Kafka's default."""
+    if edit is None:
+        return None
     if not isinstance(edit, Mapping):
-        text = None if edit is None else str(edit).strip()
-        return text.lower() if text and text.lower() in ("true", "false") else text
-    present = entries_of(value or "") if value is not None or name != POLICY else ["delete"]
-    entries = dict.fromkeys((*present, *edit.get("append", ())))
+        text = str(edit).strip()
+        is_boolean = text.lower() in ("true", "false")
+        return text.lower() if is_boolean else text
+    if value is None and name == POLICY:
+        value = "delete"
+    entries = dict.fromkeys((*entries_of(value or ""), *edit.get("append", ())))
     return ",".join(entry for entry in entries if entry not in edit.get("subtract", ()))
 
 
-def _topic_edits(step: Step | Undo) -> Iterator[tuple[Entity, Mapping[str, Any]]]:
-    """Yield the step's edits that reach topics, under the names that the settings have in topics."""
-    for entity, edits in setting_edits(step.arguments) if step.action in ("config.change", "tier.configure") else ():
+def _topic_change(step: Step | Undo) -> TopicChange:
+    """Return what the step's action declares. A client's write has no action, and may create its topic."""
+    if step.action.startswith("record.") and step.arguments.get("topic"):
+        return TopicChange(created={"name": step.arguments["topic"]}, keeps_existing=True)
+    declared = action_facts(step.action).topic_change
+    return declared(step.arguments) if declared else TopicChange()
+
+
+def _topic_edits(change: TopicChange) -> Iterator[tuple[Entity, Mapping[str, Any]]]:
+    """Yield the edits that reach topics, under the names that the settings have in topics."""
+    for entity, edits in change.edits:
         if entity.kind == "topic":
             yield entity, edits
         elif entity.kind in ("broker", "all") and (names := sorted(edits.keys() & TOPIC_SETTINGS)):
             yield entity, {TOPIC_SETTINGS[name]: edits[name] for name in names}
 
 
-def _creation_if_absent(step: Step | Undo) -> Mapping[str, Any] | None:
-    """Return the topic that a restore creates, with its final settings, or that a write creates automatically."""
-    if step.action.startswith("record.") and step.arguments.get("topic"):
-        return {"name": step.arguments["topic"]}
-    return step.arguments["topic"] if "interim_configs" in step.arguments else None
-
-
-def _reshaped(step: Step | Undo) -> dict[str, dict[int, tuple[int, ...]]]:
-    """Return the topics that get partitions or other replicas, with the replicas that the step gives."""
-    arguments = step.arguments
-    if step.action == "topic.add_partitions":
-        assignment = arguments.get("assignment", ())
-        return {arguments["name"]: dict(enumerate(map(tuple, assignment), arguments["total"] - len(assignment)))}
-    placed: dict[str, dict[int, tuple[int, ...]]] = {}
-    for name, number, replicas in arguments["partitions"] if step.action == "replicas.move" else ():
-        placed.setdefault(name, {})[int(number)] = tuple(replicas)
-    return placed
+def _reshaped(topic: TopicState, placed: Mapping[int, tuple[int, ...]], partitions: int | None) -> TopicState:
+    """Return the topic with these replicas and this number of partitions. Its factor is that of its smallest
+    partition."""
+    replicas = {**topic.replicas, **placed}
+    factors = [len(brokers) for brokers in replicas.values()]
+    has_unplaced_partitions = len(replicas) < topic.partitions
+    if has_unplaced_partitions:
+        factors.append(topic.replication_factor)
+    if partitions is None:
+        partitions = topic.partitions
+    return topic._replace(partitions=partitions, replication_factor=min(factors, default=0), replicas=replicas)

@@ -24,7 +24,7 @@ from typing import Final
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
-from logctl.admin.changes.effect import Effect, StepContext
+from logctl.admin.changes.effect import Effect, StepContext, TopicChange
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction, StepStalled
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource
@@ -68,7 +68,14 @@ def _move_effects(arguments: MoveArguments, context: StepContext) -> Iterator[Ef
             yield Effect(Risk.DISRUPTIVE, resource=Resource("topic", after.name))
 
 
-@action("replicas.move", _move_effects, apis=("AlterPartitionReassignments", "ListPartitionReassignments"))
+def _placement(arguments: MoveArguments) -> TopicChange:
+    placed: dict[str, dict[int, tuple[int, ...]]] = {}
+    for topic, number, replicas in arguments["partitions"]:
+        placed.setdefault(topic, {})[int(number)] = tuple(replicas)
+    return TopicChange(placed=placed)
+
+
+@action("replicas.move", _move_effects, _placement, apis=("AlterPartitionReassignments", "ListPartitionReassignments"))
 def move_replicas(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
     """Move one wave of replicas. Kafka has no dry run for this request."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)

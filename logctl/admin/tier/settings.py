@@ -17,7 +17,7 @@ from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.configs.changes import ConfigArguments, change_settings
-from logctl.admin.configs.effects import setting_effects
+from logctl.admin.configs.effects import setting_change, setting_effects
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.tier_undo import CONFIGURE, TOTAL_LIMITS
@@ -92,7 +92,7 @@ def _tier_effects(arguments: ConfigArguments, context: StepContext) -> Iterator[
             )
 
 
-@action(CONFIGURE, _tier_effects, is_restorable=True)
+@action(CONFIGURE, _tier_effects, setting_change, is_restorable=True)
 def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
     outcomes = change_settings(session, arguments, dry)

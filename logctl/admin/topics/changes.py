@@ -8,7 +8,7 @@ from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import same_value
-from logctl.admin.changes.effect import Effect, StepContext, on_each
+from logctl.admin.changes.effect import Effect, StepContext, TopicChange, on_each
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo, merge_plans
@@ -189,7 +189,11 @@ def _creation_effects(arguments: CreateTopicArguments, context: StepContext) -> 
         yield from topic_effects(transition)
 
 
-@action("topic.create", _creation_effects, apis=("CreateTopics",), validates=True)
+def _creation(arguments: CreateTopicArguments) -> TopicChange:
+    return TopicChange(created=arguments)
+
+
+@action("topic.create", _creation_effects, _creation, apis=("CreateTopics",), validates=True)
 def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outcomes:
     """Create the topic of a CreateTopic step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
@@ -281,7 +285,11 @@ def _deletion(topic: Topic) -> Step:
     return Step(delete.name, sentence, arguments, about=(Resource("topic", topic.name),))
 
 
-@action("topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True), apis=("DeleteTopics",))
+def _deletion(arguments: Mapping[str, Any]) -> TopicChange:
+    return TopicChange(deleted=arguments["name"])
+
+
+@action("topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True), _deletion, apis=("DeleteTopics",))
 def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
     """Delete the topic of a DeleteTopics step. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.effect import Effect, StepContext
+from logctl.admin.changes.effect import Effect, StepContext, TopicChange
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
@@ -138,9 +138,17 @@ def add_partitions(session: Session, arguments: AddPartitionsArguments, dry: boo
     return {Resource("topic", name): failures.get(name)}
 
 
+def _growth(arguments: AddPartitionsArguments) -> TopicChange:
+    assignment = arguments.get("assignment", ())
+    first_placed = arguments["total"] - len(assignment)
+    placed = dict(enumerate(map(tuple, assignment), first_placed))
+    return TopicChange(placed={arguments["name"]: placed}, partitions=arguments["total"])
+
+
 @action(
     "topic.add_partitions",
     _growth_effects,
+    _growth,
     apis=("CreatePartitions",),
     words="add partitions",
     validates=True,

@@ -15,6 +15,7 @@ from typing import Final, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.effect import TopicChange
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Remains, RunningAction
 from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
@@ -390,7 +391,12 @@ def _events(session: Session, arguments: RestoreArguments) -> RunningAction:
     return outcomes
 
 
-@action(RESTORE, explains_errors=True)
+def _restored_topic(arguments: RestoreArguments) -> TopicChange:
+    """Return the topic that the restore creates, with its final settings."""
+    return TopicChange(created=arguments["topic"], keeps_existing=True)
+
+
+@action(RESTORE, topic_change=_restored_topic, explains_errors=True)
 def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes | RunningAction:
     if not dry and (earlier := arguments.get("raised_from")):
         note_replaced_settings(session.cluster, arguments["topic"]["name"], earlier)
