@@ -22,11 +22,11 @@ from logctl.admin.changes.cordons import stopped_cordons, with_kept_cordons, wit
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
 from logctl.admin.changes.guard import (
-    Facts,
     GuardDecision,
+    GuardInputs,
     GuardVerdict,
     RulesCheck,
-    rule,
+    decide,
     rules_refusal,
 )
 from logctl.admin.changes.operation import (
@@ -391,12 +391,12 @@ def _remaining_run(
 def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> ChangeRun:
     """Return the run of what is left of a plan of the journal. Nothing is left of a plan that ended as done, even if
     the old state is back. Raises as `resume_plan`."""
-    from logctl.admin.journal.review import claimed_plan, refusing_nonsense, with_claimed_author
+    from logctl.admin.journal.review import claimed_plan, refuse_inconsistent_plan, with_claimed_author
 
     if not record.is_foreign:
         run, snapshot = _journalled_run(session, with_claimed_author(record.plan(), record), record, origin)
         return _assessed(run, run.plan.wants, snapshot)
-    with refusing_nonsense(record):
+    with refuse_inconsistent_plan(record):
         claimed, _ = _journalled_run(session, claimed_plan(record), record, origin)
         return _taken_over(claimed, record)
 
@@ -444,8 +444,8 @@ def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardD
     default cluster."""
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
-    known = facts(session.guard, session.context, session.expected_cluster_id, answer)
-    return rule(plan, known._replace(rules=_checked_rules(session, plan)))
+    known = guard_inputs(session.guard, session.context, session.expected_cluster_id, answer)
+    return decide(plan, known._replace(rules=_checked_rules(session, plan)))
 
 
 def check_rules(session: Session, plan: Plan, override_hint: str = "") -> None:
@@ -475,9 +475,9 @@ def _changes_named_service(session: Session, plan: Plan) -> bool:
     return plan.services.keys() <= overriding_urls(session.target).keys()
 
 
-def facts(level: str, context: str | None, expected_cluster_id: str | None, answer: Confirmation) -> Facts:
+def guard_inputs(level: str, context: str | None, expected_cluster_id: str | None, answer: Confirmation) -> GuardInputs:
     """Return what the guard's decision rests on, with what the environment says."""
-    return Facts(
+    return GuardInputs(
         level=level,
         context=context,
         yes=answer.yes,

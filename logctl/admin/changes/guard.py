@@ -1,4 +1,4 @@
-"""Whether a change may go ahead, must be asked about, or is refused: a decision from a few facts, and nothing else.
+"""Whether a change may go ahead, must be asked about, or is refused: a decision from a few inputs, and nothing else.
 
     guard of the context   a safe change           a risky one (disruptive, destructive)
     none                   goes ahead              -y, or a yes at the terminal
@@ -60,7 +60,7 @@ class RulesCheck(NamedTuple):
     override: str | None = None
 
 
-class Facts(NamedTuple):
+class GuardInputs(NamedTuple):
     """What the decision rests on.
 
     `level`: one of LEVELS; an unknown one counts as read-only. `confirmed`: the NAME of --confirm. `interactive`: there
@@ -78,10 +78,10 @@ class Facts(NamedTuple):
     rules: RulesCheck = RulesCheck()
 
 
-def rule(plan: Plan, facts: Facts) -> GuardDecision:
+def decide(plan: Plan, inputs: GuardInputs) -> GuardDecision:
     """Decide whether the plan may run, needs a confirmation, or is refused."""
-    refusal = _forbidden(plan, facts) or rules_refusal(plan, facts.rules)
-    return refusal or _confirmation_needed(plan, facts)._replace(broken_rules=facts.rules.broken)
+    refusal = _forbidden(plan, inputs) or rules_refusal(plan, inputs.rules)
+    return refusal or _confirmation_needed(plan, inputs)._replace(broken_rules=inputs.rules.broken)
 
 
 def rules_refusal(plan: Plan, rules: RulesCheck) -> GuardDecision | None:
@@ -112,23 +112,23 @@ def broken_rules_text(broken: tuple[str, ...]) -> str:
     return "; ".join(broken[:_RULES_SHOWN]) + (f"; and {more:,} more" if more > 0 else "")
 
 
-def _confirmation_needed(plan: Plan, facts: Facts) -> GuardDecision:
-    name = name_of(plan, facts.context)
-    if facts.confirmed is not None:
-        return GuardDecision(GuardVerdict.GO) if facts.confirmed == name else _wrong_name(plan, facts.confirmed, name)
+def _confirmation_needed(plan: Plan, inputs: GuardInputs) -> GuardDecision:
+    name = name_of(plan, inputs.context)
+    if inputs.confirmed is not None:
+        return GuardDecision(GuardVerdict.GO) if inputs.confirmed == name else _wrong_name(plan, inputs.confirmed, name)
     risky = plan.risk is not Risk.SAFE
-    if facts.level == TYPE_NAME and risky:
-        if facts.interactive:
+    if inputs.level == TYPE_NAME and risky:
+        if inputs.interactive:
             return GuardDecision(GuardVerdict.ASK_NAME, name=name)
         sentence = f"cannot {plan.title} without --confirm; -y is not enough for this change"
-        return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", f"add --confirm {name}")
+        return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(inputs)}", f"add --confirm {name}")
     is_doubtful = plan.is_taken_over or any(part.needs_confirmation for part in (plan, *plan.stages))
-    if facts.yes or (facts.level == NONE and not risky and not is_doubtful):
+    if inputs.yes or (inputs.level == NONE and not risky and not is_doubtful):
         return GuardDecision(GuardVerdict.GO)
-    if facts.interactive:
+    if inputs.interactive:
         return GuardDecision(GuardVerdict.ASK)
     sentence = f"cannot {plan.title} without a confirmation, and there is no terminal for the prompt"
-    return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", "add -y to confirm")
+    return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(inputs)}", "add -y to confirm")
 
 
 def name_of(plan: Plan, context: str | None) -> str:
@@ -147,24 +147,24 @@ def _short(resource: Resource) -> str:
     return resource.name.partition(separator)[0] if separator else resource.name
 
 
-def _forbidden(plan: Plan, facts: Facts) -> GuardDecision | None:
-    if facts.read_only:
+def _forbidden(plan: Plan, inputs: GuardInputs) -> GuardDecision | None:
+    if inputs.read_only:
         sentence = f"cannot {plan.title}: LOGCTL_READ_ONLY=1 refuses every change"
         return GuardDecision(GuardVerdict.REFUSE, sentence, "unset LOGCTL_READ_ONLY to allow changes")
-    expected, actual = facts.expected_cluster_id, plan.cluster_id
+    expected, actual = inputs.expected_cluster_id, plan.cluster_id
     if expected is not None and actual != expected:
         connected = f"cluster {actual}" if actual else "a cluster without an id"
         return GuardDecision(
             GuardVerdict.REFUSE,
-            f"cannot {plan.title}: {_context(facts)} expects cluster {expected}, but is connected to {connected}",
+            f"cannot {plan.title}: {_context(inputs)} expects cluster {expected}, but is connected to {connected}",
             "run `logctl cluster info` to check which cluster the context's addresses reach",
         )
-    if facts.level not in (NONE, CONFIRM, TYPE_NAME):
-        unknown = f" because its protection level, --guard {facts.level!r}, is unknown to this logctl"
-        known = "" if facts.level == READ_ONLY else unknown
+    if inputs.level not in (NONE, CONFIRM, TYPE_NAME):
+        unknown = f" because its protection level, --guard {inputs.level!r}, is unknown to this logctl"
+        known = "" if inputs.level == READ_ONLY else unknown
         return GuardDecision(
             GuardVerdict.REFUSE,
-            f"cannot {plan.title}: {_context(facts)} is read-only{known}",
+            f"cannot {plan.title}: {_context(inputs)} is read-only{known}",
             "run `logctl context show` to see the context's guard (its protection against changes)",
         )
     return None
@@ -175,9 +175,9 @@ def _wrong_name(plan: Plan, given: str, name: str) -> GuardDecision:
     return GuardDecision(GuardVerdict.REFUSE, sentence)
 
 
-def _context(facts: Facts) -> str:
-    return "the context" if facts.context is None else f"context {facts.context}"
+def _context(inputs: GuardInputs) -> str:
+    return "the context" if inputs.context is None else f"context {inputs.context}"
 
 
-def _where(facts: Facts) -> str:
-    return "" if facts.level == NONE else f" ({_context(facts)} is protected with --guard {facts.level})"
+def _where(inputs: GuardInputs) -> str:
+    return "" if inputs.level == NONE else f" ({_context(inputs)} is protected with --guard {inputs.level})"

@@ -17,7 +17,7 @@ from logctl.admin.journal.listing import ChangedValue, ShownPlan, shown
 from logctl.admin.journal.privacy import is_secret_setting
 from logctl.admin.journal.reading import SHARED_TIMEOUT_S, UNSHARED_TIMEOUT_S
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
-from logctl.admin.journal.review import refusing_nonsense
+from logctl.admin.journal.review import refuse_inconsistent_plan
 from logctl.client.admin.configs import HIDDEN
 from logctl.common.errors import LogctlError
 
@@ -40,7 +40,7 @@ def changed_since(record: JournalledPlan, session: Session) -> list[ChangedValue
     reaches no file, machine or service. Raises LogctlError."""
     wants, values = record.plan().wants, list[ChangedValue]()
     resources = tuple(resource for resource in wants.resources if resource.kind in LASTING_KINDS)
-    with refusing_nonsense(record):
+    with refuse_inconsistent_plan(record):
         snapshot = observe(session, wants._replace(resources=resources))
         refuse_other_cluster(record.cluster_id, snapshot.cluster_id, f"plan {record.plan_id}")
         for resource, _, after in _lasting_changes(record):

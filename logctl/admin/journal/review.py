@@ -63,7 +63,7 @@ def step_reviews() -> dict[str, StepReview]:
 
 
 @contextmanager
-def refusing_nonsense(record: JournalledPlan) -> Iterator[None]:
+def refuse_inconsistent_plan(record: JournalledPlan) -> Iterator[None]:
     """Raise Declined if the block fails on a plan whose fields are well-formed, but do not fit together."""
     try:
         yield

@@ -99,9 +99,9 @@ class UndoPlan(NamedTuple):
     @contextmanager
     def _taking_over(self) -> Iterator[None]:
         """Refuse a plan that is nonsense, and add the way to its saved records if the plan cannot be taken over."""
-        from logctl.admin.journal.review import OnlyListed, refusing_nonsense
+        from logctl.admin.journal.review import OnlyListed, refuse_inconsistent_plan
 
-        with refusing_nonsense(self.record):
+        with refuse_inconsistent_plan(self.record):
             try:
                 yield
             except OnlyListed as error:

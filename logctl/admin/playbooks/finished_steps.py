@@ -18,7 +18,7 @@ from logctl.admin.changes.state_check import agrees, state_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import DONE, JournalledPlan, read_history
 from logctl.admin.journal.playbook_entries import published_key
-from logctl.admin.journal.review import refusing_nonsense
+from logctl.admin.journal.review import refuse_inconsistent_plan
 from logctl.admin.listings.wording import join_names
 from logctl.admin.playbooks.model import ChangeStep, Playbook, step_label
 from logctl.admin.playbooks.rollback import StepToTakeBack, started_steps
@@ -63,7 +63,7 @@ def find_drift(session: Session, playbook: Playbook, values: Mapping[str, Any], 
     for key in sorted(record.steps, key=lambda key: -order.get(published_key(key), 0)):
         try:
             for stored in plans.get(published_key(key), ()):
-                with refusing_nonsense(stored):
+                with refuse_inconsistent_plan(stored):
                     drift += (
                         Drift(key, text) for text in comparison.differences(stored.plan(), stored.outcome == DONE)
                     )

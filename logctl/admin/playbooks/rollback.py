@@ -14,7 +14,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import DONE, UNDONE, History, JournalledPlan, read_history
 from logctl.admin.journal.playbook_entries import published_key
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
-from logctl.admin.journal.review import refusing_nonsense
+from logctl.admin.journal.review import refuse_inconsistent_plan
 from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.playbooks.model import (
     OWN_UNDO,
@@ -121,7 +121,7 @@ class PlansToTakeBack:
     def of(self, key: str) -> Iterator[JournalledPlan]:
         """Those of a step, the last first, each to be taken back before the next is asked for."""
         for plan in [one for one in reversed(self._plans) if self._keys[one.plan_id] == published_key(key)]:
-            with refusing_nonsense(plan) if plan.is_foreign else nullcontext():
+            with refuse_inconsistent_plan(plan) if plan.is_foreign else nullcontext():
                 left = None if self._goes_with_earlier(plan) else self._as_left(plan)
             if left is None:
                 self._left.append(plan)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import sys
 
-from logctl.admin.changes.guard import GuardVerdict, rule
+from logctl.admin.changes.guard import GuardVerdict, decide
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.preview import SHELL_HINT, preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
 from logctl.admin.listings.text import neutral
-from logctl.admin.runner import ChangeRun, Confirmation, facts, guard_decision, refuse
+from logctl.admin.runner import ChangeRun, Confirmation, guard_decision, guard_inputs, refuse
 from logctl.cli.shell.output import as_table, note, terminal_width, warn
 from logctl.cli.shell.prompts import ask_line
 from logctl.common.errors import Declined, UsageError
@@ -71,7 +71,9 @@ def confirm_command(context: Context, what: str, *, yes: bool) -> None:
     """Apply the context's guard to a command on a machine, asking if necessary. `what` is a phrase such as 'run df on
     kafka-1'. Raises Declined."""
     plan = Plan(what, steps=(Step("", what, {}),), cluster_id=context.cluster_id)
-    decision = rule(plan, facts(context.guard, context.name, context.cluster_id, Confirmation(yes, None, can_ask())))
+    decision = decide(
+        plan, guard_inputs(context.guard, context.name, context.cluster_id, Confirmation(yes, None, can_ask()))
+    )
     refuse(decision)
     if decision.verdict is not GuardVerdict.GO:
         note(f"about to {what}")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.admin.changes.guard import Facts, GuardVerdict, RulesCheck, rule
+from logctl.admin.changes.guard import GuardInputs, GuardVerdict, RulesCheck, decide
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.common.errors import UsageError
 
@@ -10,15 +10,15 @@ OVERRIDDEN = RulesCheck(("orders is protected",), override="incident")
 
 
 @pytest.mark.parametrize(
-    ("facts", "verdict"),
+    ("inputs", "verdict"),
     [
-        (Facts(yes=True, rules=OVERRIDDEN), GuardVerdict.GO),
-        (Facts(interactive=True, rules=OVERRIDDEN), GuardVerdict.ASK),
-        (Facts(yes=True, read_only=True, rules=OVERRIDDEN), GuardVerdict.REFUSE),
-        (Facts(yes=True, rules=OVERRIDDEN._replace(override=None)), GuardVerdict.REFUSE),
-        (Facts(yes=True, rules=OVERRIDDEN._replace(fault=UsageError("unreadable"))), GuardVerdict.REFUSE),
+        (GuardInputs(yes=True, rules=OVERRIDDEN), GuardVerdict.GO),
+        (GuardInputs(interactive=True, rules=OVERRIDDEN), GuardVerdict.ASK),
+        (GuardInputs(yes=True, read_only=True, rules=OVERRIDDEN), GuardVerdict.REFUSE),
+        (GuardInputs(yes=True, rules=OVERRIDDEN._replace(override=None)), GuardVerdict.REFUSE),
+        (GuardInputs(yes=True, rules=OVERRIDDEN._replace(fault=UsageError("unreadable"))), GuardVerdict.REFUSE),
     ],
 )
-def test_a_reason_overrides_only_readable_rules(facts, verdict):
+def test_a_reason_overrides_only_readable_rules(inputs, verdict):
     plan = Plan("delete orders", steps=(Step("topic.delete", "delete orders", {}, Risk.DESTRUCTIVE),))
-    assert rule(plan, facts).verdict is verdict
+    assert decide(plan, inputs).verdict is verdict
