@@ -7,6 +7,9 @@ from typing import NamedTuple
 from support.change_laws.operator import Crash
 from support.change_laws.prediction import predict, resource_of, stated_facts
 
+from logctl.admin.changes.registry import find
+from logctl.admin.changes.risk import Risk
+
 _USAGE_ERROR, _PARTLY_DONE, _DECLINED = 2, 4, 5
 
 
@@ -16,6 +19,7 @@ class Law(Enum):
     EFFECT = "the effect equals the plan, and nothing else changes"
     UNDO = "an undo restores what it says that it restores"
     RESUME = "an interrupted change that is resumed ends as planned"
+    RISK = "no plan is assessed above the risk that its command declares"
 
 
 class BrokenLaw(AssertionError):
@@ -56,6 +60,7 @@ class Judge:
         if result.code:
             self._refuse(operator, line)
             return None
+        _require_declared_risk(line, result.json)
         for change in result.json["changes"]:
             self._expect(Law.EFFECT, before | stated_facts(change, "before"))
         if _needs_prompt(result.json):
@@ -145,6 +150,14 @@ class Judge:
 
 def is_reversible(plan):
     return bool(plan["steps"]) and all(step["undo"] for step in plan["steps"])
+
+
+def _require_declared_risk(line, plan):
+    """A playbook confirms a step that it cannot plan yet with the declared risk. An undo is no step of a playbook."""
+    noun, verb, *_ = line.split()
+    if noun != "audit":
+        declared = find(noun, verb).risk
+        _require(Law.RISK, Risk[plan["risk"].upper()] <= declared, f"{plan['risk']}, but declared as {declared.name}")
 
 
 def _needs_prompt(plan):

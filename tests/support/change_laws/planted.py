@@ -4,6 +4,8 @@ from support.change_laws.judge import Law
 
 from logctl.admin import runner
 from logctl.admin.changes import executor
+from logctl.admin.changes.effect import Effect
+from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.state_check import Remaining
 from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.quotas import quotas
@@ -38,10 +40,15 @@ def resume_skips_the_begun_step(monkeypatch):
         monkeypatch.setattr(module, "remaining", nothing_left)
 
 
+def a_quota_is_assessed_as_destructive(monkeypatch):
+    monkeypatch.setattr(quotas.change_quota.facts, "effects", lambda *_: [Effect(Risk.DESTRUCTIVE)])
+
+
 PLANTED = (
     (Law.DRY_RUN, dry_run_sets_the_quota),
     (Law.REFUSAL, refusal_comes_after_the_first_step),
     (Law.EFFECT, another_limit_is_removed),
     (Law.UNDO, undo_finds_nothing_to_do),
     (Law.RESUME, resume_skips_the_begun_step),
+    (Law.RISK, a_quota_is_assessed_as_destructive),
 )
