@@ -126,8 +126,7 @@ def unstarted(release: str, folder: Path, name: str, address: str | None) -> Ite
 
 def released_program(release: str, folder: Path) -> dict[str, str]:
     """Extracts a release from the history, and returns the variables with which `python -m logctl` is that release."""
-    recorded = Path(__file__).with_name(release) / "commit"
-    commit = recorded.read_text().strip() if recorded.exists() else release
+    commit = (Path(__file__).with_name(release) / "commit").read_text().strip()
     script = f'git archive {commit} logctl | tar x -C "$0"'
     subprocess.run(["sh", "-c", script, folder], cwd=Path(__file__).parents[2], capture_output=True, check=False)
     if not (folder / "logctl").exists():

@@ -3,5 +3,5 @@
 import pytest
 
 pytest.register_assert_rewrite(
-    "released.since_f93c5efa", "released.since_v0_4_0", "released.since_v0_5_0", "released.since_v0_6_0"
+    "released.since_v0_3", "released.since_v0_4_0", "released.since_v0_5_0", "released.since_v0_6_0"
 )

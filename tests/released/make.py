@@ -1,14 +1,14 @@
 """Writes `surface.json` and `data.tar.xz` of a release, by running that release.
 
-    git archive --prefix=released/ fc9c3c0 | tar x -C ..
+    git worktree add ../released $(cat tests/released/v0.2/commit)
     python3 -m venv ../released/.venv && ../released/.venv/bin/pip install '../released[test]'
-    python tests/released/make.py fc9c3c0 ../released
+    python tests/released/make.py v0.2 ../released
 
 The folder of each release has a `write_data.py`, which lists the content of the archive. Its nodes listen on the ports
 9590 to 9625, and on those ports plus 10000.
 
 For a checkout with a history, the file `commit` gets the last commit that changed `logctl/`. Tests find the release's
-source by that file, because a clone may have no tags. A folder without the file is named after its commit.
+source by that file, because a clone may have no tags.
 """
 
 from __future__ import annotations

@@ -7,8 +7,8 @@ from confluent_kafka import AcknowledgeType, ShareConsumer
 from released import streams_member
 from released.archives import opened, unpack, unstarted
 from released.clients import ask_registry, values
-from released.since_f93c5efa import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
-from released.since_f93c5efa import REGISTRY_PORT, SOURCE, carry_out, committed_offset, rows, stored, undo
+from released.since_v0_3 import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
+from released.since_v0_3 import REGISTRY_PORT, SOURCE, carry_out, committed_offset, rows, stored, undo
 from support.clients.http_status import status_of
 from support.waiting import settles, wait_until
 

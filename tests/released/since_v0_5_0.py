@@ -5,7 +5,7 @@ import json
 import pytest
 from released.archives import opened, unpack
 from released.clients import values
-from released.since_f93c5efa import committed_offset, rows
+from released.since_v0_3 import committed_offset, rows
 from released.since_v0_4_0 import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
 from support.clusters.flush_journal import end_offsets
 from support.clusters.node import Node

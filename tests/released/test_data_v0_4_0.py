@@ -4,7 +4,7 @@ import json
 
 import pytest
 from released.clients import values
-from released.since_f93c5efa import SOURCE, described
+from released.since_v0_3 import SOURCE, described
 from released.since_v0_4_0 import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
 from support.waiting import settles
 

@@ -1,4 +1,4 @@
-"""A running cluster of the commit fc9c3c0 is upgraded one node at a time, while clients work."""
+"""A running cluster of release 0.2 is upgraded one node at a time, while clients work."""
 
 import json
 import stat
@@ -11,7 +11,7 @@ from support.clusters.data_folder import data_folder
 from logctl.common.build import this_build
 from logctl.engine.config.authorizer_settings import STANDARD
 
-RELEASE = "fc9c3c0"
+RELEASE = "v0.2"
 pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("rolling upgrade")]
 
 

@@ -1,6 +1,6 @@
 """Writes the data of release 0.4.0 into the folder that is its argument. `make.py` runs it with that release.
 
-The archive has all that `f93c5efa/write_data.py` lists, and:
+The archive has all that `writer_v0_3.py` lists, and:
 
 source/          also share and streams groups, group settings, a schema's guid in a header, and queries of new kinds
 standby/         data folder of a second mirror's target: the account, a share group, and decisions about settings
@@ -23,7 +23,8 @@ from unittest.mock import patch
 
 from released import streams_member
 from released.clients import values
-from released.f93c5efa.write_data import (
+from released.shell import Shell
+from released.writer_v0_3 import (
     NEVER_MS,
     SETTINGS,
     anonymize,
@@ -33,7 +34,6 @@ from released.f93c5efa.write_data import (
     save_answers,
     source_and_target,
 )
-from released.shell import Shell
 from support.clients.share_worker import RELEASE, share_worker
 from support.waiting import settles, wait_until
 

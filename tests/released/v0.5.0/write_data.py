@@ -16,8 +16,8 @@ import sys
 from pathlib import Path
 from types import SimpleNamespace
 
-from released.f93c5efa.write_data import save, save_answers
 from released.shell import Shell
+from released.writer_v0_3 import save, save_answers
 from support.clusters.flush_journal import PARTITIONS, kill_and_cut_segments, produce_until_journalled
 from support.clusters.node import Node
 

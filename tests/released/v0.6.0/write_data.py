@@ -27,8 +27,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
-from released.f93c5efa.write_data import save, save_answers
 from released.shell import Shell
+from released.writer_v0_3 import save, save_answers
 from support.killed_commands import Kill, KillableCommands
 
 from logctl.engine.log.disk import RealDisk

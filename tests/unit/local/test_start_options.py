@@ -47,7 +47,7 @@ def test_a_start_that_fails_changes_nothing_but_one_that_takes_long_may_still_su
 
 
 def test_settings_of_a_folder_of_an_older_version_are_taken_over(tmp_path: Path) -> None:
-    """As 8702f73 wrote it for `--engine apache --heap 512m -c authorizer.class.name=...`."""
+    """As release 0.1 wrote it for `--engine apache --heap 512m -c authorizer.class.name=...`."""
     from logctl.local.apache import layout
 
     member = {"node_id": 1, "port": 9092, "controller_port": 19092, "roles": ["broker", "controller"]}

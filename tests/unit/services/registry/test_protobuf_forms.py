@@ -29,7 +29,7 @@ from logctl.wire.records import Record
 
 pytestmark = pytest.mark.slow
 
-RELEASED = json.loads((Path(__file__).parents[3] / "released/f93c5efa/protobuf.json").read_text())["cases"]
+RELEASED = json.loads((Path(__file__).parents[3] / "released/v0.3/protobuf.json").read_text())["cases"]
 MESSAGES = "message Created { string who = 1; } message Cancelled { string reason = 1; }"
 ENTRY = "message LabelsEntry { option map_entry = true; string key = 1; string value = 2; }"
 OUTER = 'syntax = "proto3"; package shop; message Outer {{ {} }}'
@@ -76,7 +76,7 @@ def descriptor_of(text):
     return base64.b64encode(parse("PROTOBUF", text).source_descriptor.serialized_pb).decode()
 
 
-def store_as_f93c5efa(registry, subject, schema_id):
+def store_as_v0_3(registry, subject, schema_id):
     registry.call("PUT", f"/mode/{subject}", {"mode": "IMPORT"})
     assert post(registry, f"{subject}/versions", RELEASED[0]["stored"], id=schema_id, version=1) == schema_id
     registry.call("DELETE", f"/mode/{subject}")
@@ -167,7 +167,7 @@ def test_a_schema_is_found_with_another_form_of_its_import(registry, subject):
     def sent(path, text, version):
         return post(registry, path, text, references=[{"name": "o.proto", "subject": imported, "version": version}])
 
-    store_as_f93c5efa(registry, imported, 1000)
+    store_as_v0_3(registry, imported, 1000)
     schema_id = sent(f"{subject}/versions", text, 1)
     assert sent("only-import/versions", only_import, 1)
     for form in (ENTRY_FIRST, ENTRY_LAST, TEXT.replace("who = 1;", "who = 1; bool more = 2;")):
@@ -181,7 +181,7 @@ def test_a_schema_is_found_with_another_form_of_its_import(registry, subject):
 
 
 def test_register_and_check_warn_of_an_id_with_ambiguous_indexes(registry, subject, tmp_path):
-    store_as_f93c5efa(registry, subject, 2000)
+    store_as_v0_3(registry, subject, 2000)
     (path := tmp_path / "outer.proto").write_text(TEXT)
     register = "schema", "register", subject, path, "--registry", registry.url
     for command in (register, ("schema", "check", path, "--subject", subject, "--registry", registry.url)):
@@ -193,7 +193,7 @@ def test_register_and_check_warn_of_an_id_with_ambiguous_indexes(registry, subje
 
 
 def test_records_with_an_ambiguous_index_are_warned_of_once(registry, subject):
-    store_as_f93c5efa(registry, subject, 3000)
+    store_as_v0_3(registry, subject, 3000)
     warnings, schemas = [], RecordSchemas()
     schemas.use_registry(JsonService("the schema registry", [registry.url]), 60, warnings.append)
     prefix = b"\0" + (3000).to_bytes(4)
@@ -216,7 +216,7 @@ def test_records_with_an_ambiguous_index_are_warned_of_once(registry, subject):
 
 @pytest.mark.parametrize("text", [TEXT, TEXT.replace("who", "name")], ids=["same", "other"])
 def test_an_ambiguous_index_is_warned_of_beside_a_schema_file(registry, subject, tmp_path, text):
-    store_as_f93c5efa(registry, subject, schema_id := 4000 + len(text))
+    store_as_v0_3(registry, subject, schema_id := 4000 + len(text))
     warnings, schemas = [], RecordSchemas()
     schemas.use_registry(JsonService("the schema registry", [registry.url]), 60, warnings.append)
     (tmp_path / "outer.proto").write_text(text)
@@ -248,7 +248,7 @@ def test_the_records_of_pythons_serializer_are_read_as_their_message(registry, c
 
 
 @pytest.mark.parametrize("case", RELEASED, ids=lambda case: case["name"])
-def test_an_id_of_f93c5efa_keeps_its_meaning_and_its_clients(case):
+def test_an_id_of_v0_3_keeps_its_meaning_and_its_clients(case):
     with running_registry() as registry:
         registry.call("PUT", "/mode/s", {"mode": "IMPORT"})
         assert post(registry, "s/versions", case["stored"], id=1, version=1) == 1

@@ -1,4 +1,4 @@
-"""Writes the data of release fc9c3c0 into the folder that is its argument. `make.py` runs it with that release.
+"""Writes the data of release 0.2 into the folder that is its argument. `make.py` runs it with that release.
 
 compacted/       data folder of one node: a compacted log with a dirty tail, and the topics of a playbook run
 secured/         data folder of `up --secure --nodes 3`, with users, ACLs and quotas; its keys protect nothing else

@@ -1,11 +1,11 @@
-"""The current code opens the data of release f93c5efa; `f93c5efa/write_data.py` lists it."""
+"""The current code opens the data of release 0.3; `writer_v0_3.py` lists it."""
 
 import json
 import shutil
 
 import pytest
-from released.since_f93c5efa import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
-from released.since_f93c5efa import SOURCE
+from released.since_v0_3 import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
+from released.since_v0_3 import SOURCE
 from support.clusters.ssh_server import SshServer
 
 from logctl.admin.contexts.inventory import inventory
@@ -14,7 +14,7 @@ from logctl.admin.remote.nodes import RemoteNodes
 
 @pytest.fixture(scope="module")
 def release():
-    return "f93c5efa"
+    return "v0.3"
 
 
 @pytest.fixture

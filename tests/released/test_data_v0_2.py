@@ -1,4 +1,4 @@
-"""The current code opens the data of release fc9c3c0; `fc9c3c0/write_data.py` lists it."""
+"""The current code opens the data of release 0.2; `v0.2/write_data.py` lists it."""
 
 import json
 import os
@@ -11,9 +11,9 @@ from support.waiting import wait_until
 
 from logctl.admin.contexts.inventory import inventory
 
-RELEASE = "fc9c3c0"
+RELEASE = "v0.2"
 COMPACTED, SECURED = "127.0.0.1:9594", "127.0.0.1:9595"
-pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("released-data-fc9c3c0")]
+pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("released-data-v0.2")]
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""Writes the data of release f93c5efa into the folder that is its argument. `make.py` runs it with that release.
+"""Writes the data of release 0.3. The writers of later releases add to this data.
 
 source/          data folder of `up --with registry,sql,metrics --tier`: transactions, schemas, queries, a tiered topic
 target/          data folder of the target of the mirror `source`
@@ -18,7 +18,6 @@ import getpass
 import json
 import os
 import signal
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -298,7 +297,3 @@ def anonymize(folder: Path) -> None:
     for path in filter(Path.is_file, folder.rglob("*")):
         if b"\0" not in (content := path.read_bytes()):
             path.write_bytes(content.replace(bytes(folder), STORED_FOLDER).replace(operator, b"operator@example"))
-
-
-if __name__ == "__main__":
-    write(Path(sys.argv[1]))

@@ -1,4 +1,4 @@
-"""The current code opens the data of release 8702f73; `8702f73/write_data.py` lists it."""
+"""The current code opens the data of release 0.1; `v0.1/write_data.py` lists it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from logctl.wire import errors
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, build_batch
 
-RELEASE = "8702f73"
+RELEASE = "v0.1"
 ONE, THREE = "127.0.0.1:9590", "127.0.0.1:9591"
 """Where the clusters were made: their ports are in nodes.json, in the metadata log, in contexts and in the journal."""
 

@@ -1,6 +1,6 @@
 """Writes folders of data with the released logctl: one node, three nodes, and what an operator keeps beside them.
 
-    python tests/released/8702f73/write_data.py FOLDER
+    python tests/released/v0.1/write_data.py FOLDER
 
 FOLDER/
   one/             the data folder of a node that was stopped in order

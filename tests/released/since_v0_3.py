@@ -1,4 +1,4 @@
-"""Tests of the data that `f93c5efa/write_data.py` lists, which the archives of later releases also have.
+"""Tests of the data that `writer_v0_3.py` lists, which the archives of later releases also have.
 
 A release's test module imports everything from here, and defines the fixture `release`. The archives have the same
 ports, so these modules run in one worker. The tests import only names of logctl that the manual shows.
@@ -21,7 +21,7 @@ REGISTRY_PORT, EXPORTER_PORT, MIRROR_METRICS_PORT, SPARE_PORT = 9602, 9603, 9604
 METRICS_PORTS = {"node": 9610, "registry": 9609, "sql": 9606, "exporter": EXPORTER_PORT}
 ARCHIVED = [f"{number:0600}" for number in range(6)]
 """The values of the tiered topic, each in a transaction of its own. The third was aborted."""
-pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("released-data-since-f93c5efa")]
+pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("released-data-since-v0.3")]
 
 
 @pytest.fixture(scope="module")
