@@ -1,7 +1,9 @@
-"""A running cluster of release 0.2 is upgraded one node at a time, while clients work."""
+"""A running cluster is upgraded one node at a time, while clients work: from the previous release, and from release
+0.2, whose nodes had no password of their own."""
 
 import json
 import stat
+from pathlib import Path
 
 import pytest
 from released.archives import released_program
@@ -11,26 +13,27 @@ from support.clusters.data_folder import data_folder
 from logctl.common.build import this_build
 from logctl.engine.config.authorizer_settings import STANDARD
 
-RELEASE = "v0.2"
+RELEASES = [path.parent.name for path in Path(__file__).parent.glob("v*/commit")]
+PREVIOUS = max(RELEASES, key=lambda name: [int(number) for number in name.removeprefix("v").split(".")])
 pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("rolling upgrade")]
 
 
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
-    """The environment in which `python -m logctl` is the released version."""
-    return released_program(RELEASE, tmp_path_factory.mktemp("released"))
+    """The environment in which `python -m logctl` is release 0.2."""
+    return released_program("v0.2", tmp_path_factory.mktemp("released"))
 
 
-def check_builds(folder, upgraded, count):
+def check_builds(folder, upgraded, count, version):
     """Each node is listed with its build, and the upgrade in progress does not spoil the health."""
     nodes = json.loads(folder.admin("node", "list", "-o", "json").out)["nodes"]
     versions = {node["id"]: node["build"]["version"] for node in nodes}
-    assert versions == {node: this_build().version if node in upgraded else "0.1.0" for node in range(1, count + 1)}
+    assert versions == {node: this_build().version if node in upgraded else version for node in range(1, count + 1)}
     health = folder.admin("cluster", "health", "mixed-builds", "-o", "json").out
-    assert ("0.1.0 (commit unknown)" in health) == (len(upgraded) < count)
+    assert (f"{version} (commit unknown)" in health) == (len(upgraded) < count)
 
 
-def upgrade(folder, node_ids, login=None):
+def upgrade(folder, node_ids, login=None, version="0.1.0"):
     """After each step every node leads a partition, and all others copy a record from it."""
     count = len(node_ids)
     for topic, min_isr in (("orders", 2), ("everywhere", count)):
@@ -41,10 +44,18 @@ def upgrade(folder, node_ids, login=None):
             folder.manage("node", "stop", node_id)
             folder.manage("node", "start", node_id, "--detach")
             folder.wait_in_sync()
-            check_builds(folder, node_ids[: node_ids.index(node_id) + 1], count)
+            check_builds(folder, node_ids[: node_ids.index(node_id) + 1], count, version)
             folder.admin("partition", "elect", "--preferred", "--all", "-y")
             for partition in range(count):
                 folder.admin("record", "produce", "everywhere", "--partition", partition, stdin=b"x\n")
+
+
+def test_a_secured_cluster_of_the_previous_release(tmp_path):
+    (program := tmp_path / "previous").mkdir()
+    with data_folder(tmp_path / "secured") as folder:
+        folder.up("--nodes", 3, "--secure", **released_program(PREVIOUS, program))
+        login = folder.add_user("shop", "secret", "--topic", "orders", "--group", "*")
+        upgrade(folder, (1, 2, 3), login, PREVIOUS.removeprefix("v"))
 
 
 def test_a_plain_cluster_with_a_broker_that_has_no_vote(tmp_path, released):
@@ -54,7 +65,7 @@ def test_a_plain_cluster_with_a_broker_that_has_no_vote(tmp_path, released):
         upgrade(folder, (2, 4, 1, 3))
 
 
-def test_a_secured_cluster(tmp_path, released):
+def test_a_secured_cluster_of_release_0_2(tmp_path, released):
     with data_folder(tmp_path / "secured") as folder:
         folder.up("--nodes", 3, "--secure", **released)
         assert folder.admin("config", "get", "--broker", 1, "super.users").out.strip() == "User:admin;User:node"
