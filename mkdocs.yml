@@ -16,8 +16,9 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
-# Their index pages list these.
+# Their index pages, and the page on earlier releases, link to these.
 not_in_nav: |
+  /reference/first-releases.md
   /reference/cli/*.md
   /internals/decisions/0*.md
 
@@ -40,6 +41,7 @@ nav:
           - guides/acls.md
           - guides/compaction.md
           - guides/lag.md
+          - guides/replay.md
           - guides/find-a-record.md
           - guides/dead-letters.md
           - guides/history.md
@@ -76,12 +78,12 @@ nav:
           - guides/services.md
   - Reference:
       - reference/cli.md
+      - reference/glossary.md
       - reference/python.md
       - reference/guarantees.md
       - reference/limits.md
       - reference/systems.md
       - reference/earlier-releases.md
-      - reference/first-releases.md
       - reference/rights.md
       - reference/performance.md
       - reference/comparison.md
@@ -107,12 +109,13 @@ nav:
           - reference/containers.md
           - reference/security.md
           - reference/tiered-storage.md
-          - reference/backup.md
-          - reference/restore-settings.md
-          - reference/closed-topics.md
           - reference/metrics.md
           - reference/files.md
           - reference/protocol.md
+      - Backups:
+          - reference/backup.md
+          - reference/restore-settings.md
+          - reference/closed-topics.md
       - The platform:
           - reference/services.md
           - reference/mirror.md
