@@ -144,7 +144,8 @@ class _Part:
         return same_value(name, config.type, config.value, edit)
 
     def _entries(self, name: str) -> list[str] | None:
-        """The list as an edit finds it; None if it is not reported. Raises OperationFailed when it is no list."""
+        """Return the list as an edit finds it; None if it is not reported. Raises OperationFailed when it is no
+        list."""
         config = self.known.get(name)
         if config is None:
             return None
@@ -212,7 +213,7 @@ class _Part:
         return [(name, edit) for name, edit in self.needed.items() if not isinstance(edit, Append | Subtract)]
 
     def restored(self) -> dict[str, str | None] | None:
-        """What the settings were, by name; None where that is not known, because one of them is a secret."""
+        """Return the earlier values by name, or None if a setting is a secret."""
         before = {name: self._before(name) for name in self.needed}
         return None if HIDDEN in before.values() else before
 
@@ -229,7 +230,7 @@ class _Part:
         return f"{name} is already {self._concealed(name, edit)} on {self.entity}"
 
     def _is_listed(self, name: str) -> bool:
-        """True as well where it is not known which settings there are."""
+        """Return whether the entity has this setting, or its settings are unknown."""
         return not self.names or name in self.names or name in _LISTED_WHEN_SET
 
     def _near(self, name: str) -> str:
@@ -246,7 +247,8 @@ class _Part:
                 raise OperationFailed(f"{self.entity} {self.entity.has} no setting {name}", hint)
 
     def _without_prefix(self, name: str) -> str:
-        """A broker lists a setting of one of its listeners only once it is set."""
+        """Return the name without a listener's prefix. A broker lists a setting of one of its listeners only once it is
+        set."""
         found = re.fullmatch(r"listener\.name\.([^.]+)\.(?:(?:plain|scram-[^.]+|gssapi|oauthbearer)\.)?(.+)", name)
         listeners = self.known.get("listeners")
         names = re.findall(r"([\w-]+)://", (listeners.value or "").lower()) if listeners else []
@@ -271,12 +273,12 @@ _LISTED_WHEN_SET: Final = (
 
 
 def _effective_entries(edit: Append | Subtract, entries: list[str]) -> list[str]:
-    """The entries of the edit that make a difference to the list."""
+    """Return the entries of the edit that make a difference to the list."""
     return [one for one in edit.entries if (one in entries) == isinstance(edit, Subtract)]
 
 
 def _steps(parts: list[_Part]) -> tuple[Step, ...]:
-    """One step for each broker that alone can change its settings, one for everything else."""
+    """Return one step for each broker that alone can change its settings, and one step for everything else."""
     common = [part for part in parts if part.entity.broker is None]
     steps = [_step([part]) for part in parts if part.entity.broker is not None]
     return (*([_step(common)] if common else []), *steps)
@@ -374,14 +376,15 @@ def _restart_hint(entity: Entity, edits: Mapping[str, Any]) -> str:
 
 
 def _in_doubt(error: LogctlError) -> LogctlError:
-    """Why a broker could not be asked. Raises DeadlineExceeded when it may have acted all the same."""
+    """Return why a broker could not be asked. Raises DeadlineExceeded when the broker may have acted all the same."""
     if isinstance(error, Lost | DeadlineExceeded):
         raise DeadlineExceeded(f"{error.message}; it is unknown whether the settings were changed", error.hint)
     return error
 
 
 def _altered(name: str, value: Any) -> tuple[int, str | None]:
-    """(kind of change, value) as the protocol has it. Raises UsageError for a secret that a plan in a file left out."""
+    """Return the kind of change and the value, as the protocol has them. Raises UsageError for a secret that a plan in
+    a file left out."""
     if value is None:
         return DELETE, None
     if isinstance(value, Mapping):

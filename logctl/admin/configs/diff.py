@@ -18,7 +18,8 @@ class Difference(NamedTuple):
 
 
 def differences(left: Iterable[Config], right: Iterable[Config]) -> list[Difference]:
-    """The settings whose values differ, by name. Of a secret it is only known whether both sides have set one."""
+    """Return the settings whose values differ, by name. Of a secret it is only known whether both sides have set
+    one."""
     ours, theirs = {one.name: one for one in left}, {one.name: one for one in right}
     names = sorted(ours.keys() | theirs.keys())
     pairs = (Difference(name, ours.get(name), theirs.get(name)) for name in names)

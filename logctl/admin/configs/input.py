@@ -25,14 +25,14 @@ def parse_settings(texts: Sequence[str], flag: str = "") -> dict[str, str]:
 
 
 def plain_settings(settings: Mapping[str, str]) -> dict[str, str]:
-    """'7d' and '10GiB' as plain numbers. Raises UsageError."""
+    """Return the settings with values such as '7d' and '10GiB' as plain numbers. Raises UsageError."""
     return {
         name: value if isinstance(value, Secret) else plain_setting(name, value) for name, value in settings.items()
     }
 
 
 def apache_pairs(text: str) -> list[str]:
-    """'a=1,b=[x,y],c=' as kafka-configs takes it, as pairs: brackets keep the commas of a value together."""
+    """Split 'a=1,b=[x,y],c=' into pairs, as kafka-configs does. Brackets keep the commas of a value together."""
     pairs: list[str] = []
     depth, begun = 0, 0
     for place, letter in enumerate(text):
@@ -50,19 +50,19 @@ def unbracketed(value: str) -> str:
 
 
 def entries(value: str) -> tuple[str, ...]:
-    """'x,y' or '[x,y]' as the entries of a list, each once."""
+    """Return the entries of 'x,y' or '[x,y]', each once."""
     return tuple(dict.fromkeys(entry.strip() for entry in unbracketed(value).split(",") if entry.strip()))
 
 
 def hidden_secrets(settings: Mapping[str, str]) -> dict[str, str | Secret]:
-    """The settings with plain text that is a secret, going by its name, as a `Secret`: for commands that take it from
-    the command line all the same, as Apache's scripts do."""
+    """Return the settings with plain text that is a secret, going by its name, as a `Secret`: for commands that take it
+    from the command line all the same, as Apache's scripts do."""
     return {name: Secret(value) if value and looks_secret(name) else value for name, value in settings.items()}
 
 
 def refer_secrets(edits: Mapping[str, Edit], ask: Ask) -> dict[str, Edit]:
-    """The edits with secrets taken from where their values say. Raises UsageError, also for one that is given in the
-    open."""
+    """Return the edits with secrets taken from where their values say. Raises UsageError, also for one that is given in
+    the open."""
     return {
         name: _referred(name, edit, ask) if isinstance(edit, str) and edit and looks_secret(name) else edit
         for name, edit in edits.items()
@@ -79,7 +79,7 @@ def _referred(name: str, value: str, ask: Ask) -> Secret:
 
 
 def from_file(path: str, ask: Ask) -> dict[str, Edit]:
-    """What to set, of a .properties file. Raises UsageError, also for a secret in a file that others may read."""
+    """Return the edits in a .properties file. Raises UsageError, also for a secret in a file that others may read."""
     edits: dict[str, Edit] = {}
     for pair in read(path):
         if pair.name in edits:

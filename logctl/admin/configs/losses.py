@@ -26,22 +26,24 @@ POLICY: Final = "cleanup.policy"
 
 
 def _limit(text: str) -> float:
-    """The number; infinite for a negative one, and for what is none: the cluster will refuse it."""
+    """Return the limit. A negative limit is infinite, and so is a text that is no number, which the cluster will
+    refuse."""
     if (number := as_integer(text)) is None:
         return _UNLIMITED
     return _UNLIMITED if number < 0 else number
 
 
 def deleted_bytes(size_bytes: int, limit_bytes: float, segment_bytes: int) -> int:
-    """The most that retention.bytes deletes of a log above the limit. A log in one segment loses that whole segment,
-    once the later segments reach the limit."""
+    """Return the most that retention.bytes deletes of a log above the limit. A log in one segment loses that whole
+    segment, once the later segments reach the limit."""
     if size_bytes <= limit_bytes:
         return 0
     return size_bytes if size_bytes <= segment_bytes else int(size_bytes - limit_bytes)
 
 
 def bytes_awaiting_writes(size_bytes: int, limit_bytes: float, segment_bytes: int) -> int:
-    """The part of `deleted_bytes` that stays without further writes: retention.bytes deletes no active segment."""
+    """Return the part of `deleted_bytes` that stays without further writes: retention.bytes deletes no active
+    segment."""
     return size_bytes if limit_bytes < size_bytes <= segment_bytes else 0
 
 

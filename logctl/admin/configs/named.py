@@ -28,8 +28,8 @@ class Named(NamedTuple):
     patterns: tuple[str, ...] = ()
 
     def found(self, session: Session) -> list[Entity]:
-        """What to show: a topic may be named by a pattern. Asks the cluster where a pattern or no name at all was
-        given. Raises OperationFailed."""
+        """Return the entities to show. A topic may be named by a pattern. Asks the cluster where a pattern or no name
+        at all was given. Raises OperationFailed."""
         if self.every is not None:
             defaults = [ALL_BROKERS] if self.every == "broker" else []
             return existing(session.cluster, self.every, session.deadline) + defaults
@@ -42,7 +42,7 @@ class Named(NamedTuple):
         return self._with_matching(session, found)
 
     def check_change(self) -> None:
-        """What is changed is named literally. Raises UsageError."""
+        """Raise UsageError unless the entities are named literally, as a change needs."""
         if self.every is not None:
             raise UsageError(
                 f"no {self.every} was named, so every {self.every} would be changed",
@@ -71,8 +71,8 @@ def _matching(session: Session, pattern: str, *, is_change: bool = False) -> lis
 
 
 def named_by(names: Mapping[str, Sequence[str]], patterns: Sequence[str] = (), broker_defaults: bool = False) -> Named:
-    """`names`: by kind of entity; `patterns`: of topics. Raises UsageError when nothing is named, or more than one
-    kind."""
+    """Return the entities that the options name. `names`: by kind of entity; `patterns`: of topics. Raises UsageError
+    when nothing is named, or more than one kind."""
     entities = [Entity(kind, name) for kind, named in names.items() for name in named]
     entities += [ALL_BROKERS] if broker_defaults else []
     if not (entities or patterns):

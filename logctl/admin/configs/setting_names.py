@@ -18,7 +18,7 @@ none."""
 
 
 def observe_setting_names(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The settings of any one thing of each kind; which one does not matter."""
+    """Read the settings of any one entity of each kind."""
     states: dict[str, State] = {}
     for kind in names:
         there = session.cluster.topic_ids if kind == "topic" else session.cluster.brokers
@@ -35,7 +35,7 @@ def observe_setting_names(session: Session, names: tuple[str, ...]) -> ObservedS
 
 
 def settings_known(snapshot: Snapshot, look: Resource) -> tuple[Config, ...]:
-    """The settings that the look found; none where it did not."""
+    """Return the settings that the look found; none where it did not."""
     state = snapshot.states.get(look)
     found: tuple[Config, ...] = () if state is None else state["settings"]
     return found

@@ -147,7 +147,7 @@ def disabled_tiering_consequences(plan: Plan, session: Session) -> Iterator[Cons
 
 
 def remote_only_text(tier: TopicTier) -> str:
-    """'1,200 records (1.5 MiB)'."""
+    """Return a text such as '1,200 records (1.5 MiB)'."""
     records, size_bytes = tier.total("remote_only_records"), tier.total("remote_only_bytes")
     if records is None:
         return "an unknown number of records"
@@ -268,7 +268,8 @@ def _cuts(
     starts: Mapping[TopicPartition, int],
     deadline: Deadline,
 ) -> dict[TopicPartition, _Cut]:
-    """`sizes`: of the records from `starts` on, or from the first offset."""
+    """Return what the limits would delete in each partition. `sizes`: of the records from `starts` on, or from the
+    first offset."""
     oldest_ms: dict[TopicPartition, int] = {}
     if "retention.ms" in limits:
         oldest_ms = dict.fromkeys(sizes, max(0, int(time.time() * 1000) - limits["retention.ms"]))
@@ -311,7 +312,8 @@ def _logs(cluster: Cluster, topic: str, deadline: Deadline) -> tuple[dict[str, s
 def _remote_parts(
     cluster: Cluster, topic: str, settings: Mapping[str, str], deadline: Deadline
 ) -> dict[TopicPartition, PartitionTier]:
-    """No request about tiered storage is sent for a topic that is not tiered."""
+    """Return the remote part of each partition. No request about tiered storage is sent for a topic that is not
+    tiered."""
     return remote_parts(cluster, [topic], deadline) if is_true(settings.get(TOPIC_SWITCH)) else {}
 
 

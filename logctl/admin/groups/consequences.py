@@ -139,7 +139,8 @@ def _moved(
     *,
     is_whole: bool,
 ) -> Consequence:
-    """The lag is that of all partitions of the group, and is left out unless all of them have reported."""
+    """Return the consequence for the group's lag. The lag is that of all partitions of the group, and is left out
+    unless all of them have reported."""
     moves = [(at, old[at], offset) for at, offset in new.items() if at in old]
     forward = [(at, max(before, logs[at].first), after) for at, before, after in moves]
     skipped = records_between(session.cluster, forward, session.deadline)
@@ -192,7 +193,8 @@ def _lost(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs, state:
 def _rejoining(
     group: str, state: State, old: Mapping[TopicPartition, int], new: Offsets, logs: _Logs
 ) -> Iterator[Consequence]:
-    """Only commits are visible. A member may have read up to the end, and then even a skip moves the member back."""
+    """Yield what the members read again when they rejoin. Only commits are visible. A member may have read up to the
+    end, and then even a skip moves the member back."""
     if not state or not state["members"]:
         return
     resumed = {at: max(old.get(at, 0), new.get(at) or 0) for at in (*old, *new) if at in logs}

@@ -65,7 +65,7 @@ class FoundApplications(NamedTuple):
 
 
 def find_applications(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> FoundApplications:
-    """The applications with these ids or shell patterns; all if there are none."""
+    """Return the applications with these ids or shell patterns; all if there are none."""
     exact = [name for name in names if not is_pattern(name)]
     searches = any(map(may_be_pattern, names)) or not names
     partitions = {topic.name: len(topic.partitions) for topic in cluster.refresh(deadline, None).topics}
@@ -163,7 +163,8 @@ class _Groups:
         self.commits.update(positions_of(self._coordinators, described.groups, self.failures, self._deadline))
 
     def relevant_failures(self, chosen: Collection[str]) -> dict[str, LogctlError]:
-        """A possible owner that may not be described is no failure, but a doubt about a topic."""
+        """Return the failures that concern the chosen applications. A possible owner that may not be described is no
+        failure, but a doubt about a topic."""
         failures = self.failures.items()
         return {name: error for name, error in failures if name in chosen or not isinstance(error, AccessDenied)}
 
@@ -186,7 +187,8 @@ class _Groups:
 
 
 def has_stream_threads(group: Group) -> bool:
-    """A rebalancing classic group reports no assignor; the client ids decide then."""
+    """Return whether the group's members are threads of Kafka Streams. A rebalancing classic group reports no assignor;
+    the client ids decide then."""
     if group.kind != CLASSIC or not group.members:
         return group.kind == STREAMS and bool(group.members)
     if group.assignor:
@@ -195,7 +197,8 @@ def has_stream_threads(group: Group) -> bool:
 
 
 def _declared(subtopologies: Sequence[Any]) -> set[str]:
-    """An optimised table has its input topic as its changelog."""
+    """Return the internal topics that the subtopologies declare. An optimised table has its input topic as its
+    changelog."""
     lists = [[*part.state_changelog_topics, *part.repartition_source_topics] for part in subtopologies]
     internal = {topic.name for topics in lists for topic in topics}
     return internal.difference(*(part.source_topics for part in subtopologies))
@@ -209,7 +212,7 @@ def _owners(
     existing: Collection[str],
     deadline: Deadline,
 ) -> dict[str, dict[str, TopicOwner]]:
-    """The owners of the candidate topics and of the topics that streams groups declare: by each id that fits the
+    """Return the owners of the candidate topics and of the topics that streams groups declare: by each id that fits the
     topic, then by topic."""
     ids = {*groups.found, *chosen, *filter(None, map(generated_by, existing))}
     evidence = {name: groups.evidence(name) for name in ids if not groups.is_other_consumer(name)}
@@ -286,5 +289,5 @@ def hidden_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) ->
 
 
 def role_in(application: StreamsApplication, topic: str) -> str:
-    """`input`, or the role of an internal topic."""
+    """Return `input`, or the role of an internal topic."""
     return (role_of(topic) or "internal") if topic in application.internal else "input"

@@ -64,13 +64,13 @@ def role_of(topic: str) -> str | None:
 
 
 def generated_by(topic: str) -> str | None:
-    """The application id in front of a name that Kafka Streams has generated."""
+    """Return the application id in front of a name that Kafka Streams has generated."""
     found = _GENERATED.match(topic) if role_of(topic) else None
     return found[1] if found else None
 
 
 def possible_ids(topic: str) -> list[str]:
-    """The application ids that can have an internal topic of this name, the longest first."""
+    """Return the application ids that can have an internal topic of this name, the longest first."""
     if role_of(topic) is None:
         return []
     if (application := generated_by(topic)) is not None:
@@ -85,7 +85,7 @@ def is_purged_by(application: str, topic: str) -> bool:
 
 
 def _operator_name(topic: str) -> str:
-    """The application id with the name of the store or operator, without what Kafka Streams appends."""
+    """Return the application id with the name of the store or operator, without what Kafka Streams appends."""
     found = _INTERNAL.fullmatch(topic)
     return _ADDED_TO_NAME.sub("", found["stem"] or found["join"]) if found else ""
 
@@ -104,8 +104,8 @@ class Ownership:
         }
 
     def owner(self, topic: str, configs: Mapping[str, str] | None) -> TopicOwner | None:
-        """None if the topic is no internal topic of a known application. `configs`: the settings made on the topic,
-        None if they may not be read."""
+        """Return the topic's owner, or None if the topic is no internal topic of a known application. `configs`: the
+        settings made on the topic, None if they may not be read."""
         if topic in self._declared:
             return TopicOwner(self._declared[topic])
         owner = self._by_name(topic)

@@ -26,7 +26,7 @@ _MEMBERSHIPS_KEPT: Final = 32
 
 
 def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *, follows_gap: bool = False) -> None:
-    """`follows_gap`: the group could not be read since its latest sample."""
+    """Add a sample to a group's evidence. `follows_gap`: the group could not be read since its latest sample."""
     before = dict(zip(evidence.timeline.places, evidence.lag.partitions, strict=False))
     step_s = at_s - evidence.samples[-1].at_s if evidence.samples else 0.0
     uncounted_s = follows_gap * step_s / 2

@@ -35,7 +35,8 @@ class ClusterStrain(NamedTuple):
 
 
 def next_rate(rate: int, used: float, ingress: int, calm: ClusterStrain, now: ClusterStrain) -> int:
-    """In bytes a second. `used`: by the busiest broker; `ingress`: what new records take of it; `calm`: before."""
+    """Return the next rate in bytes a second. `used`: by the busiest broker; `ingress`: what new records take of it;
+    `calm`: before."""
     if now.lagging > calm.lagging or now.latency_ms > max(calm.latency_ms * _LATENCY_FACTOR, _HARMLESS_LATENCY_MS):
         rate //= 2
     elif used >= rate / 2:

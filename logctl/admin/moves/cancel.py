@@ -126,7 +126,7 @@ def _step(chosen: list[HeldPartition], allowed: Collection[str]) -> Step:
 
 
 def observe_move(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The reassignments of these partitions ('orders:3'), as {"adding": [..], "removing": [..]}."""
+    """Read the reassignments of these partitions ('orders:3'), as {"adding": [..], "removing": [..]}."""
     found = under_way(session.cluster, [parse_place(name) for name in names], session.deadline)
     return ObservedStates({place_text(place): move_state(move) for place, move in found.items()}, {})
 

@@ -67,8 +67,8 @@ def _digest(request: Operation | Unresolved, snapshot: Snapshot) -> str:
 
 
 def _interrupted_plan(session: Session, request: Operation | Unresolved) -> JournalledPlan | None:
-    """The cluster's last reassignment, if it was interrupted and was planned for the same request. First waits for
-    the lease of another machine's plan for that request."""
+    """Return the cluster's last reassignment, if it was interrupted and was planned for the same request. First waits
+    for the lease of another machine's plan for that request."""
     records = reassignments_of(session.cluster, session.deadline)
     if running := [record for record in records if record.is_foreign and record.running]:
         digest = _digest(request, observe(session, SnapshotRequest(None)))

@@ -26,7 +26,7 @@ class TimeLeft(NamedTuple):
     most_s: float
 
     def plus(self, seconds: float) -> TimeLeft:
-        """With work that has not begun."""
+        """Return the estimate with the time of work that has not begun."""
         least_s, most_s = seconds * (1 - _MARGIN), seconds * (1 + _MARGIN)
         return TimeLeft(self.likely_s + seconds, self.least_s + least_s, self.most_s + most_s)
 
@@ -74,7 +74,8 @@ class CopyHistory:
         return (self._looks[-1].total_bytes - self._looks[0].total_bytes) / self._span_s
 
     def time_left(self, by_throttle_s: float | None = None) -> TimeLeft | None:
-        """`by_throttle_s`: what the throttle permits; the first seconds under it say little."""
+        """Return the estimate, or None before the first sample. `by_throttle_s`: what the throttle permits; the first
+        seconds under it say little."""
         throttled = [by_throttle_s] if by_throttle_s is not None and isfinite(by_throttle_s) else []
         if not self._looks:
             return None

@@ -102,7 +102,7 @@ def facts_of(snapshot: Snapshot) -> MoveFacts:
 
 
 def racks_of(snapshot: Snapshot) -> dict[int, str | None]:
-    """Of the running brokers, and of the stopped brokers that the cluster reports."""
+    """Return the racks of the running brokers, and of the stopped brokers that the cluster reports."""
     return {**facts_of(snapshot).fenced_racks, **{node: broker.rack for node, broker in snapshot.brokers.items()}}
 
 
@@ -111,8 +111,8 @@ def is_open(log_dir: BrokerLogDir) -> bool:
 
 
 def room_of(log_dir: BrokerLogDir) -> int | None:
-    """What its volume takes until only the reserve is free, or for as long as the volume has ample room for the
-    directory's data; None if that is not reported."""
+    """Return the bytes that the directory's volume takes until only the reserve is free, or for as long as the volume
+    has ample room for the directory's data; None if that is not reported."""
     if log_dir.total_bytes is None or log_dir.usable_bytes is None:
         return None
     above_reserve = log_dir.usable_bytes - log_dir.total_bytes * RESERVE_PERCENT // 100
@@ -147,7 +147,8 @@ def room_bytes(log_dirs: Collection[BrokerLogDir]) -> dict[int, int]:
 def reported_log_dirs(
     cluster: Cluster, deadline: Deadline, topics: Mapping[str, Iterable[int]] | None = None
 ) -> tuple[BrokerLogDir, ...]:
-    """Of the brokers that answer; one that hangs leaves time for the rest of the work."""
+    """Return the log directories of the brokers that answer. A broker that hangs leaves time for the rest of the
+    work."""
     try:
         brokers = tuple(cluster.brokers)
         return tuple(describe_log_dirs(cluster, deadline.at_most(deadline.timeout_s / 3), brokers, topics).found)

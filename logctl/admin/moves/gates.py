@@ -131,7 +131,8 @@ def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Coll
 def rack_gates(
     moves: Wave, racks: Mapping[int, str | None], fenced_racks: Mapping[int, str | None]
 ) -> Iterator[ClosedGate]:
-    """`racks`: of the running brokers. A stopped broker whose rack is not reported may have been in any rack."""
+    """Yield the closed gates for racks. `racks`: of the running brokers. A stopped broker whose rack is not reported
+    may have been in any rack."""
     known = {**fenced_racks, **racks}
 
     def may_lose_rack(move: ReplicaMove) -> bool:
@@ -227,7 +228,8 @@ def throttle_gate(waves: Sequence[Wave], bytes_per_s: int | None) -> Iterator[Cl
 
 
 def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> Iterator[ClosedGate]:
-    """A cancellation deletes the new replicas, which may be the better ones by now."""
+    """Yield the gates that refuse a cancellation. A cancellation deletes the new replicas, which may be the better ones
+    by now."""
     if down := [one for one in moving if any(broker not in running for broker in one.settled)]:
         sentence = f"cancelling the reassignment would return partitions to brokers that are down: {_names(down)}"
         yield ClosedGate("broker-down", sentence)

@@ -32,7 +32,7 @@ SELECTED: Final = "*"
 
 
 def unevenness_warnings(reasons: Mapping[str, str]) -> tuple[str, ...]:
-    """`reasons`: for each topic that a plan makes uneven."""
+    """Return a warning for each reason for which the plan makes topics uneven. `reasons`: by topic."""
     topics: dict[str, list[str]] = {}
     for name, reason in reasons.items():
         topics.setdefault(reason, []).append(name)
@@ -197,7 +197,8 @@ class MoveGoal(NamedTuple):
         return [one for one in partitions if one.partition.leader is None and stopped & {*one.partition.replicas}]
 
     def targets(self, snapshot: Snapshot) -> tuple[list[TargetReplicas], BalancedReplicas]:
-        """With the partitions that are on their way to the goal already. Raises Declined, OperationFailed."""
+        """Return the targets of the moves, with the partitions that are on their way to the goal already. Raises
+        Declined, OperationFailed."""
         partitions, facts = every_partition(snapshot), facts_of(snapshot)
         self._refuse_unknown(snapshot, partitions)
         if self.by in ("bytes", "rate") and partitions and not facts.sizes:
@@ -265,7 +266,8 @@ class MoveGoal(NamedTuple):
             )
 
     def _refuse_unknown(self, snapshot: Snapshot, partitions: list[HeldPartition]) -> None:
-        """A typing mistake in a pin or an exclusion would move what was to stay."""
+        """Refuse names and brokers that the cluster lacks. A typing mistake in a pin or an exclusion would move what
+        was to stay."""
         known = {*snapshot.brokers, *(broker for one in partitions for broker in one.partition.replicas)}
         if unknown := [broker for broker in self._brokers if broker not in known]:
             hint = f"known brokers: {', '.join(map(str, sorted(known)))}"

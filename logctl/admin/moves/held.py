@@ -40,7 +40,8 @@ class HeldPartition(NamedTuple):
 
 
 def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | None]) -> list[HeldPartition]:
-    """These partitions by topic, None for all of one. Raises OperationFailed for one that does not exist."""
+    """Return the partitions of `places`, in which None stands for a whole topic. Raises OperationFailed for a partition
+    that does not exist."""
     refuse_missing_topics(places, snapshot)
     every = {one.place: one for one in every_partition(snapshot)}
     return [every[place] for place in named_partitions(snapshot, places)]
@@ -69,12 +70,12 @@ def refuse_stopped(brokers: Iterable[int], running: Collection[int]) -> None:
 
 
 def held_by(node: int, snapshot: Snapshot) -> list[HeldPartition]:
-    """Every partition that the broker holds or is to hold, in order."""
+    """Return every partition that the broker holds or is to hold, in order."""
     return [one for one in every_partition(snapshot) if node in one.partition.replicas]
 
 
 def every_partition(snapshot: Snapshot) -> list[HeldPartition]:
-    """All partitions that were looked at, in order, with the reassignments of the snapshot's MOVES."""
+    """Return all partitions that were looked at, in order, with the reassignments of the snapshot's MOVES."""
     moving, partitions = snapshot.states.get(MOVES) or {}, []
     for name, topic in sorted(snapshot.topics.items()):
         for one in topic.partitions:
@@ -115,12 +116,12 @@ def offline_advice(offline: Sequence[HeldPartition]) -> str:
 
 
 def summary(held: list[HeldPartition]) -> str:
-    """'12 replicas of 2 topics: orders (8), payments (4)'."""
+    """Return a text such as '12 replicas of 2 topics: orders (8), payments (4)'."""
     by_topic = Counter(one.place[0] for one in held)
     names = [f"{name} ({count})" for name, count in sorted(by_topic.items())]
     return f"{counted(len(held), 'replica')} of {counted(len(by_topic), 'topic')}: {first_names(names)}"
 
 
 def first_names(names: Iterable[str]) -> str:
-    """The first few, and how many more there are."""
+    """Return the first few names, and how many more there are."""
     return wording.join_names(names, _NAMED_AT_MOST)

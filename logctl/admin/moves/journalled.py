@@ -120,8 +120,8 @@ def grid_table(plan: Plan, width: int = GRID_CELLS) -> PreviewTable:
 def find_reassignment(
     source: str, cluster: Cluster, deadline: Deadline, *, for_rollback: bool = False
 ) -> NamedReassignment:
-    """In a file, or in the journal by its id or as 'last'. Raises UsageError, and Declined for the rollback of a 'last'
-    that is itself a rollback."""
+    """Find a reassignment in a file, or in the journal by its id or as 'last'. Raises UsageError, and Declined for the
+    rollback of a 'last' that is itself a rollback."""
     if source == STDIN or os.path.exists(source):
         return NamedReassignment(source_name(source), read_reassignment(source), None)
     records = reassignments_of(cluster, deadline, whole=True)

@@ -24,7 +24,7 @@ class TransferLeader(NamedTuple):
     broker: int
 
     def check(self) -> None:
-        """The partitions were parsed."""
+        """Do nothing, because the partitions were checked when they were parsed."""
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(tuple(self.places), near=True, resources=(MOVES,))
@@ -48,7 +48,8 @@ class TransferLeader(NamedTuple):
 
 
 def reordered_and_elected(title: str, targets: Sequence[TargetReplicas], snapshot: Snapshot) -> Plan:
-    """The election is planned for the order that the replicas will have by then."""
+    """Return the plan that reorders the replicas and elects the leaders. The election is planned for the order that the
+    replicas will have by then."""
     orders = {target.place: target.replicas for target in targets}
     places = {name: tuple(numbers) for name, numbers in by_topic(orders).items()}
     election = Elect(ElectionType.PREFERRED, places).plan(with_replicas(snapshot, orders))._replace(notes=())

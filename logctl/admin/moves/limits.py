@@ -46,7 +46,7 @@ def check_gates(names: Collection[str]) -> None:
 
 
 def parse_rate(text: str) -> int:
-    """'50MiB' in bytes a second. Raises UsageError."""
+    """Return a rate such as '50MiB' in bytes a second. Raises UsageError."""
     rate = size_bytes(text.removesuffix("/s"))
     if rate is None or rate > _FASTEST_BYTES_PER_S:
         raise UsageError(f"--throttle {text}: not a valid rate", "write the rate in bytes per second, such as 50MiB")
@@ -61,7 +61,7 @@ def parse_rate(text: str) -> int:
 def pace_of(
     throttle: str | None, batch: int | None, per_broker: int | None = None, allowed: Collection[str] = GATES
 ) -> MoveLimits:
-    """`throttle`: a rate, 'auto' or 'none'. Raises UsageError."""
+    """Return the limits of a move. `throttle`: a rate, 'auto' or 'none'. Raises UsageError."""
     limits = MoveLimits(None, batch, per_broker, throttle == "auto", tuple(sorted(set(allowed))))
     if throttle is None or throttle == "none":
         return limits
@@ -69,6 +69,6 @@ def pace_of(
 
 
 def pace_or_default(throttle: str | None, batch: int | None, per_broker: int, allowed: Collection[str]) -> MoveLimits:
-    """As `pace_of`, with the default throttle for None. Raises UsageError."""
+    """Return the limits as `pace_of` does, with the default throttle for None. Raises UsageError."""
     limits = pace_of("auto" if throttle is None else throttle, batch, per_broker, allowed)
     return limits._replace(is_default=throttle is None)

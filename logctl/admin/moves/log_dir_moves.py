@@ -115,7 +115,7 @@ def _levelled(log_dirs: Sequence[BrokerLogDir], any_disk: bool) -> Paths:
 
 
 def moves_in_file(targets: Iterable[TargetReplicas], facts: MoveFacts, allowed: Collection[str]) -> Plan:
-    """The steps for the `log_dirs` of a reassignment, once its replicas are on their brokers."""
+    """Return the steps for the `log_dirs` of a reassignment, once its replicas are on their brokers."""
     wanted: dict[int, dict[TopicPartition, str]] = {}
     for target in targets:
         for broker, path in zip(target.replicas, target.log_dirs, strict=False):
@@ -218,7 +218,7 @@ def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) ->
 
 
 def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event, None, None]:
-    """The deadline counts while no byte arrives."""
+    """Wait until the replicas are in their directories. The deadline counts while no byte arrives."""
     backoff, history, last = Backoff(), CopyHistory(), Progressed("replica", 0, len(wanted))
     while last.done < len(wanted):
         backoff.pause(deadline)

@@ -73,7 +73,8 @@ class MoveMonitor:
     def look(
         self, cluster: Cluster, deadline: Deadline, places: Iterable[TopicPartition] | None = None
     ) -> RunningMoves:
-        """These partitions, or all, as far as they are being moved. Raises NotOffered where that is not reported."""
+        """Measure these partitions, or all partitions, as far as they are being moved. Raises NotOffered where that is
+        not reported."""
         moving = under_way(cluster, places, deadline)
         if not moving:
             return self.measure({}, SeenReplicas(time.monotonic(), (), {}, ()), NO_THROTTLES)

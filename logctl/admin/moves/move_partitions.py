@@ -79,13 +79,13 @@ def move_to_brokers(partitions: tuple[str, ...], to: str | None, pace: MoveLimit
 
 
 def _turned(brokers: tuple[int, ...], by: int) -> tuple[int, ...]:
-    """(1, 2, 3) turned by 1 -> (2, 3, 1)."""
+    """Rotate the brokers: (1, 2, 3) turned by 1 is (2, 3, 1)."""
     start = by % len(brokers)
     return brokers[start:] + brokers[:start]
 
 
 def parse_brokers(text: str) -> tuple[int, ...]:
-    """'2,3,1' -> (2, 3, 1). Raises UsageError."""
+    """Return the broker ids of a list such as '2,3,1'. Raises UsageError."""
     parts = [part.strip() for part in text.split(",")]
     if not all(part.isascii() and part.isdigit() for part in parts):
         raise UsageError(f"{text!r} is not a list of broker ids", "separate the broker ids with commas: 2,3,1")

@@ -83,7 +83,7 @@ class ThrottleClaim(NamedTuple):
         return str(as_automatic(self.bytes_per_s) if self.adapts else self.bytes_per_s)
 
     def for_waves(self) -> dict[str, Any]:
-        """The little that each wave has to carry."""
+        """Return the part of the claim that each wave needs."""
         rates = {broker: before[RATES[0]] for broker, before in self.rates.items()}
         return {"bytes_per_s": self.bytes_per_s, "adapts": self.adapts, "rates": rates}
 
@@ -92,7 +92,7 @@ class ThrottleClaim(NamedTuple):
         return throttle_settings(cluster, map(int, self.rates), self.lists, deadline)
 
     def restored(self, now: ThrottleSettings) -> ThrottleSettings:
-        """The settings without this claim."""
+        """Return the settings without this claim."""
         found = {entity: dict(values) for entity, values in now.items()}
         for (kind, name), values in found.items():
             if kind == "broker":
@@ -119,7 +119,7 @@ class ThrottleClaim(NamedTuple):
 
 
 def _without(text: str | None, partitions: Iterable[int], before: str | None) -> str | None:
-    """A list of partition:broker without what was added for these partitions."""
+    """Return a list of partition:broker without what was added for these partitions."""
     own, earlier = set(map(str, partitions)), set(entries_of(before or ""))
     kept = [entry for entry in entries_of(text or "") if entry in earlier or entry.partition(":")[0] not in own]
     return before if set(kept) == earlier else ",".join(kept) or None
@@ -132,7 +132,8 @@ def claim_of(
     bytes_per_s: int,
     rates: Sequence[str],
 ) -> ThrottleClaim:
-    """`rates`: the settings that are set. Raises OperationFailed where those of before are not known."""
+    """Return the claim of a move on these partitions and brokers. `rates`: the settings that are set. Raises
+    OperationFailed where those of before are not known."""
 
     def of(kind: str, name: str, settings: Sequence[str]) -> dict[str, str | None]:
         if Entity(kind, name) not in before:
@@ -148,8 +149,8 @@ def claim_of(
 
 
 def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool, is_implied: bool = False) -> Plan:
-    """The plan between setting the throttles and putting them back. `replaces`: another plan's rates are in force.
-    `is_implied`: the command did not ask for a throttle."""
+    """Return the plan between setting the throttles and putting them back. `replaces`: another plan's rates are in
+    force. `is_implied`: the command did not ask for a throttle."""
     rate = f"{rate_text(claim.bytes_per_s)}{' at first' if claim.adapts else ''}"
     sentence = f"throttle replica moves to {rate} on brokers {first_names(claim.rates)}"
     arguments = ClaimArguments(claim=claim._asdict())
@@ -162,7 +163,8 @@ def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool, is_implied: b
 
 
 def observe_throttles(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """`remaining`: the lowest rate of each broker that has a throttle, whichever plan or operator has set it."""
+    """Read the brokers' throttles. `remaining`: the lowest rate of each broker that has a throttle, whichever plan or
+    operator has set it."""
     settings = throttle_settings(session.cluster, session.cluster.brokers, (), session.deadline.at_most(_PATIENCE_S))
     rates = {entity.name: [int(text) for text in values.values() if text] for entity, values in settings.items()}
     remaining = {broker: min(of_broker) for broker, of_broker in rates.items() if of_broker}
@@ -223,7 +225,8 @@ def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: Throttle
 
 @action(RESTORE_THROTTLES)
 def restore_throttles(session: Session, arguments: ClaimArguments, dry: bool) -> Outcomes:
-    """A timeout is a failure here, not a doubt: the plan has no state by which verification could settle that."""
+    """Put back the settings from before the claim. A timeout is a failure here, not a doubt: the plan has no state by
+    which verification could settle that."""
     claim = ThrottleClaim(**arguments["claim"])
     if dry:
         return {}
@@ -372,7 +375,8 @@ class WaveThrottle:
         apply_edits(self._cluster, edits, deadline)
 
     def end(self, deadline: Deadline) -> None:
-        """Or new records of these partitions would count against the throttle of later waves."""
+        """Remove the wave's replicas from the throttled lists. Their new records would otherwise count against the
+        throttle of later waves."""
         self._edit_lists("subtract", deadline)
 
     def _edit_lists(self, edit: str, deadline: Deadline) -> None:

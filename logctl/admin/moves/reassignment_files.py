@@ -25,7 +25,7 @@ def read_reassignment(path: str) -> tuple[TargetReplicas, ...]:
 
 
 def read_targets(text: str, path: str) -> tuple[TargetReplicas, ...]:
-    """The same of a file's text."""
+    """Return the targets in the text of a reassignment file."""
     found = []
     for entry in read_partition_file(text, path, _FORM).entries:
         replicas, log_dirs = _brokers(entry, "replicas"), entry.fields.get("log_dirs") or []
@@ -47,7 +47,7 @@ def _brokers(entry: Entry, field: str) -> tuple[int, ...]:
 
 
 def write_reassignment(path: str, moves: Wave) -> None:
-    """A partition a line. Raises OperationFailed."""
+    """Write a reassignment file with one partition on each line. Raises OperationFailed."""
     lines = ",".join(
         f"\n  {json.dumps({'topic': topic, 'partition': number, 'replicas': after, 'from': before})}"
         for (topic, number), before, after, *_ in sorted(moves)

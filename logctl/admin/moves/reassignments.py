@@ -66,7 +66,7 @@ class MoveCancelled(OperationFailed):
 
 
 def arguments_of(targets: Iterable[TargetReplicas]) -> MoveArguments:
-    """Of a step that moves replicas."""
+    """Return the arguments of a step that moves replicas."""
     return {"partitions": [[*target.place, list(target.replicas)] for target in targets]}
 
 
@@ -81,7 +81,7 @@ def deleted_partitions(cluster: Cluster, places: Collection[TopicPartition], dea
 
 
 def observe_moves(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """All moves under way, as {"orders:3": {"adding": [..], "removing": [..]}}."""
+    """Read all moves under way, as {"orders:3": {"adding": [..], "removing": [..]}}."""
     found = {
         place_text(place): move_state(move)
         for place, move in under_way(session.cluster, None, session.deadline).items()
@@ -90,9 +90,9 @@ def observe_moves(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def observe_replicas(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """Each partition ('orders:3') as {"brokers": [...]}, sorted: those that hold it, while it moves those of before.
-    A partition that does not move also has its "replicas" in their order, and DISPLACED if its preferred leader is
-    in sync but does not lead."""
+    """Read each partition ('orders:3') as {"brokers": [...]}, sorted: those that hold it, while it moves those of
+    before. A partition that does not move also has its "replicas" in their order, and DISPLACED if its preferred leader
+    is in sync but does not lead."""
     places = [parse_place(name) for name in names]
     moving = under_way(session.cluster, places, session.deadline)
     found, failures = partitions_now(session.cluster, places, session.deadline)

@@ -26,7 +26,7 @@ class ReplicaPath(NamedTuple):
 
 
 def replica_paths(cluster: Cluster, targets: Iterable[TargetReplicas], deadline: Deadline) -> list[ReplicaPath]:
-    """The replicas for which the targets name a directory."""
+    """Return the replicas for which the targets name a directory."""
     wanted = {
         (target.place, broker): path
         for target in targets
@@ -44,7 +44,8 @@ def replica_paths(cluster: Cluster, targets: Iterable[TargetReplicas], deadline:
 
 
 def cancel_log_dir_moves(replicas: tuple[ReplicaPath, ...]) -> ReadyPlan:
-    """A broker drops the copy of a replica when it is asked for the directory that the replica is in."""
+    """Return the plan that cancels moves between log directories. A broker drops the copy of a replica when it is asked
+    for the directory that the replica is in."""
     steps = tuple(
         Step(
             move_to_log_dirs.name,

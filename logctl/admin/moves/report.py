@@ -88,7 +88,8 @@ class _Spread(NamedTuple):
 
 
 def _spreads(schedule: MoveSchedule, planned: BalancedReplicas | None, goal: MoveGoal) -> tuple[_Spread, _Spread]:
-    """Before and after the moves. Brokers that the moves empty count only before, and excluded brokers not at all."""
+    """Return the spread before and after the moves. Brokers that the moves empty count only before, and excluded
+    brokers not at all."""
     targets, running = {move.place: move.after for move in schedule.moves}, schedule.snapshot.brokers
     emptied = {broker for move in schedule.moves for broker in move.removing}
     emptied -= {broker for held in schedule.partitions for broker in targets.get(held.place, held.target)}

@@ -46,7 +46,7 @@ _TAKEN_OVER: Final = Resource("moves", "taken over")
 
 
 def resources_for(limits: MoveLimits) -> tuple[Resource, ...]:
-    """What the snapshot for `schedule` must have."""
+    """Return the resources that the snapshot for `schedule` must have."""
     rates = () if limits.bytes_per_s is None else (WRITE_RATES,)
     return MOVES, DISKS, MIN_ISR, CLAIMS, UNCLAIMED, *rates, *((THROTTLE_ACCESS,) if limits.is_default else ())
 

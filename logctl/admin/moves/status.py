@@ -115,7 +115,7 @@ class ReassignmentWatch:
         """Of each partition that was seen moving."""
 
     def look(self, cluster: Cluster, deadline: Deadline) -> ListedProgress | None:
-        """None while nothing moves."""
+        """Return the progress of the moves, or None while nothing moves."""
         moving = set(map(place_text, under_way(cluster, None, deadline)))
         if not moving:
             self._status, self._total_bytes = None, {}
@@ -173,7 +173,7 @@ def _state(seen: RunningMoves, waiting: Sequence[object], differing: Sequence[ob
 
 
 def _is_moving(cluster: Cluster, deadline: Deadline) -> bool:
-    """True as well where the cluster does not list its reassignments to this user."""
+    """Return whether a partition is moving, or the cluster does not list its reassignments to this user."""
     try:
         return bool(under_way(cluster, None, deadline))
     except (AccessDenied, OperationFailed):

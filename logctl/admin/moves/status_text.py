@@ -12,7 +12,7 @@ from logctl.admin.moves.held import first_names
 
 
 def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
-    """A ListedProgress in words."""
+    """Yield the lines that describe a ListedProgress."""
     progress = Progressed("partition", item["arrived"], item["partitions"], item["copied_bytes"], item["total_bytes"])
     if item["left_ms"] is not None:
         span_s = item["left_least_ms"] / 1000, item["left_most_ms"] / 1000

@@ -89,7 +89,7 @@ def _cordon_warnings(
 
 
 def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:
-    """As `check_moves`, for the steps that cancel moves."""
+    """Check the steps that cancel moves, as `check_moves` checks the moves."""
     for step in (step for step in plan.steps if step.action == "move.cancel"):
         names = {resource.name for resource in step.about}
         snapshot = observe(SnapshotRequest(tuple(by_topic(map(parse_place, names))), resources=(MOVES,)))

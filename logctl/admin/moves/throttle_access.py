@@ -21,7 +21,8 @@ THROTTLE_ACCESS: Final = Resource("throttle-access", "denied")
 
 
 def observe_access(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """`brokers`: their settings are denied. Otherwise `topics`: those whose settings are denied."""
+    """Read which throttle settings the user may not change. `brokers`: their settings are denied. Otherwise `topics`:
+    those whose settings are denied."""
     cluster, deadline = session.cluster, session.deadline
     brokers = _denied(cluster, [Entity("broker", str(broker)) for broker in cluster.brokers], RATES, deadline)
     topics = [] if brokers else [Entity("topic", name) for name in cluster.topic_ids]
@@ -30,7 +31,8 @@ def observe_access(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def _denied(cluster: Cluster, entities: Sequence[Entity], settings: Sequence[str], deadline: Deadline) -> set[str]:
-    """The cluster validates an empty change. Other failures than a denial are no reason to move without a throttle."""
+    """Return the names of the entities whose settings the user may not change. The cluster validates an empty change.
+    Other failures than a denial are no reason to move without a throttle."""
     described = describe_each(cluster, entities, deadline, settings)
     no_changes: dict[Entity, dict[str, str]] = {entity: {} for entity in described.answers}
     validated = alter_settings(cluster, no_changes, deadline, dry=True) if no_changes else {}
@@ -39,7 +41,7 @@ def _denied(cluster: Cluster, entities: Sequence[Entity], settings: Sequence[str
 
 
 def denied_throttle_warnings(moves: Wave, snapshot: Snapshot) -> tuple[str, ...]:
-    """Empty if the moves copy nothing, or may be throttled."""
+    """Return a warning if the moves copy records and the user may not throttle them."""
     denied = snapshot.states.get(THROTTLE_ACCESS) or {}
     topics = sorted({move.place[0] for move in moves}.intersection(denied.get("topics", ())))
     if not any(move.adding for move in moves) or not (denied.get("brokers") or topics):

@@ -42,10 +42,10 @@ class RemoveThrottles(NamedTuple):
     topics: tuple[str, ...] | None = None
 
     def check(self) -> None:
-        """There is nothing to be wrong."""
+        """Do nothing, because the operation has no arguments that can be wrong."""
 
     def resolve(self, session: Session) -> Operation:
-        """The changes of settings on brokers and topics that have a throttle."""
+        """Return the changes of settings on brokers and topics that have a throttle."""
         metadata = session.cluster.refresh(session.deadline, self.topics)
         topics = [topic.name for topic in metadata.topics if topic.name]
         found = replication_throttles(session.cluster, (), session.deadline)
@@ -63,7 +63,7 @@ class RemoveLeftovers(NamedTuple):
     """Put back what plans of the journal have set, where their moves have ended."""
 
     def check(self) -> None:
-        """There is nothing to be wrong."""
+        """Do nothing, because the operation has no arguments that can be wrong."""
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(None, resources=(MOVES, CLAIMS, UNCLAIMED))
@@ -88,7 +88,7 @@ class ChangeThrottleRate(NamedTuple):
     bytes_per_s: int
 
     def check(self) -> None:
-        """The rate was parsed."""
+        """Do nothing, because the rate was checked when it was parsed."""
 
     def resolve(self, session: Session) -> Operation:
         cluster, deadline = session.cluster, session.deadline

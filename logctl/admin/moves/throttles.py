@@ -36,7 +36,7 @@ class Throttles(NamedTuple):
         return min((rate for rates in every for rate in rates.values()), default=None)
 
     def between(self, leader: int, followers: Iterable[int]) -> int | None:
-        """The lowest rate that holds back a copy from the leader to these."""
+        """Return the lowest rate that holds back a copy from the leader to these followers."""
         sides = (leader, RATES[0]), *((follower, RATES[1]) for follower in followers)
         rates = (self.brokers.get(broker, {}).get(name, self.every_broker.get(name)) for broker, name in sides)
         return min((rate for rate in rates if rate is not None), default=None)
@@ -46,8 +46,8 @@ NO_THROTTLES: Final = Throttles({}, {}, {})
 
 
 def replication_throttles(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> Throttles:
-    """The throttles on all brokers and on these topics. What a broker does not answer is left out; raises LogctlError
-    when no broker answers."""
+    """Return the throttles on all brokers and on these topics. What a broker does not answer is left out; raises
+    LogctlError when no broker answers."""
     running = [Entity("broker", str(broker)) for broker in sorted(cluster.brokers)]
     described, named = together(
         cluster,
@@ -77,7 +77,7 @@ ThrottleSettings = dict[Entity, dict[str, str | None]]
 def throttle_settings(
     cluster: Cluster, brokers: Iterable[int], topics: Iterable[str], deadline: Deadline
 ) -> ThrottleSettings:
-    """Of those of the brokers and topics that are there and answer."""
+    """Return the throttle settings of the brokers and topics that exist and answer."""
     running = [Entity("broker", str(broker)) for broker in sorted(cluster.brokers.keys() & brokers)]
     found: ThrottleSettings = {}
     for entities, names in ((running, (*RATES, LOG_DIR_RATE)), ([Entity("topic", one) for one in topics], REPLICAS)):

@@ -133,7 +133,7 @@ class _WaveRun:
             alter_reassignments(self._cluster, dict.fromkeys(safe), self._deadline)[0]
 
     def _wave(self) -> tuple[Wave, set[TopicPartition]]:
-        """The moves from where the partitions are now, and those that the cluster has begun."""
+        """Return the moves from where the partitions are now, and those that the cluster has begun."""
         moving = under_way(self._cluster, self._targets, self._deadline)
         wave = []
         for place, one in partitions_now(self._cluster, self._targets, self._deadline)[0].items():
@@ -164,7 +164,8 @@ class _WaveRun:
                 )
 
     def _start(self) -> None:
-        """The controller learns only with the broker's next heartbeat that a cordon is removed."""
+        """Start the wave's moves. The controller learns only with the broker's next heartbeat that a cordon is
+        removed."""
         patience, backoff = self._deadline.at_most(_HEARTBEATS_S), Backoff()
         self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
         while not patience.expired and any(map(_is_cordon_refusal, self._outcomes.values())):
@@ -257,7 +258,8 @@ class _WaveRun:
         )
 
     def _settle(self, ended: set[TopicPartition]) -> None:
-        """These do not move any more: they have arrived, were deleted, or were cancelled by another client."""
+        """Record the outcome of the partitions that no longer move. They have arrived, were deleted, or were cancelled
+        by another client."""
         found = partitions_now(self._cluster, ended, self._deadline)[0] if ended else {}
         for place in ended:
             if place not in found or found[place].replicas == self._targets[place]:

@@ -21,7 +21,7 @@ class BuildHistory(NamedTuple):
 
     @classmethod
     def of(cls, digests: Sequence[str], installed: str) -> BuildHistory:
-        """An executable that is not in the history counts as the newest."""
+        """Return the history of these executables. An executable that is not in the history counts as the newest."""
         return cls(tuple(dict.fromkeys((*digests, installed))), installed)
 
     @property
@@ -32,7 +32,8 @@ class BuildHistory(NamedTuple):
         return self.digests[self.digests.index(digest) + 1 :] if digest in self.digests else ()
 
     def changed_to(self, digest: str, *, is_rollback: bool = False) -> BuildHistory:
-        """`is_rollback`: the build is older than the installed build, even if this machine has never had it."""
+        """Return the history after the installation of this executable. `is_rollback`: the build is older than the
+        installed build, even if this machine has never had it."""
         if digest == self.installed:
             return self
         earlier = self.until_installed[:-1]

@@ -63,7 +63,7 @@ class RemoteCommand(NamedTuple):
             raise UsageError("a command argument cannot contain a NUL byte")
 
     def line(self, prompt: str, ready: str) -> str:
-        """For the remote shell."""
+        """Return the command line for the remote shell."""
         words = list(self.arguments)
         if self.data is not None:
             words = ["sh", "-c", f"printf %s {ready} >&2; {words[0]}", "sh", *words[1:]]
@@ -126,7 +126,7 @@ class _Conversation:
                 pass  # the connection has gone, and why is told already
 
     def _listen(self, channel: paramiko.Channel) -> None:
-        """Until the server has closed the channel."""
+        """Read the output until the server has closed the channel."""
         ended_s = None
         with selectors.DefaultSelector() as selector:
             selector.register(channel.fileno(), selectors.EVENT_READ)
@@ -179,7 +179,8 @@ class _Conversation:
         channel.sendall(f"{self._io.password()}\n".encode())
 
     def _send_data(self, channel: paramiko.Channel) -> None:
-        """A script that ends early closes its input; its exit code and its last words say why."""
+        """Write the data to the command's input. A script that ends early closes its input; its exit code and its last
+        words say why."""
         try:
             self._send_pieces(channel)
         except OSError:
@@ -216,12 +217,13 @@ class _Conversation:
 
 
 def _overlap(data: bytes, word: bytes) -> int:
-    """How many bytes at the end of the data are the beginning of the word."""
+    """Return how many bytes at the end of the data are the beginning of the word."""
     return next((size for size in range(min(len(word) - 1, len(data)), 0, -1) if data.endswith(word[:size])), 0)
 
 
 def joined(arguments: Sequence[str]) -> tuple[str, ...]:
-    """The command that was given as a list. Raises UsageError for one text, which would need a shell to take apart."""
+    """Return the command that was given as a list. Raises UsageError for one text, which would need a shell to take
+    apart."""
     if isinstance(arguments, str):
         raise UsageError(
             "a command to run on the inventory's machines must be a list of arguments, not a string",

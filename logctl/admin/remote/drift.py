@@ -46,7 +46,8 @@ _UNIT_LINE: Final = re.compile(r"^[ \t]*(\w+)[ \t]*=[ \t]*((?:.*\\\n)*.*)", re.M
 
 
 def drift_view(session: Session, names: Sequence[str], *, must_be_complete: bool = False) -> View:
-    """Without names, of all machines that have a node_id. Raises the failure if no machine could be read.
+    """Return the differences of the named machines, or of all machines that have a node_id. Raises the failure if no
+    machine could be read.
 
     `must_be_complete`: a running node whose settings were not compared is an error, unless there are differences.
     """
@@ -156,7 +157,8 @@ def _build_notes(builds: SiteBuilds) -> list[str]:
 
 
 def _build_differences(hosts: Mapping[str, RemoteHost], builds: SiteBuilds) -> Iterator[MachineDifference]:
-    """The inventory names no build, so the machines are compared with each other."""
+    """Yield the machines whose builds differ. The inventory names no build, so the machines are compared with each
+    other."""
     is_mixed = len(builds.by_build()) > 1
     for name, machine in builds.machines.items():
         values = {"installed build": str(machine.installed)} if is_mixed or machine.needs_restart else {}
@@ -252,6 +254,6 @@ def _of_unit(host: RemoteHost, machine: MachineSurvey) -> Iterator[_Difference]:
 
 
 def _unit_lines(text: str) -> dict[tuple[str, str], int]:
-    """The line number of each entry. The description is left out: it has no effect."""
+    """Return the line number of each entry. The description is left out: it has no effect."""
     entries = (found for found in _UNIT_LINE.finditer(text) if found[1] != "Description")
     return {(found[1], found[2].strip()): text.count("\n", 0, found.start()) + 1 for found in entries}

@@ -21,7 +21,7 @@ class RemoteOutput(NamedTuple):
     text: str
 
     def labelled_lines(self) -> list[str]:
-        """The lines without their ends, each behind the name of the host."""
+        """Return the lines without their ends, each behind the name of the host."""
         return [f"{self.host}: {line.rstrip()}" for line in self.text.removesuffix("\n").split("\n")]
 
 
@@ -75,7 +75,7 @@ RemoteEvent = RemoteOutput | RemoteProgress | RemoteDone | RemoteKey | RemoteFai
 
 
 def last_event(events: Generator[RemoteEvent, None, None]) -> RemoteDone:
-    """The end of a command on one machine. Raises what failed."""
+    """Return the end of a command on one machine. Raises what failed."""
     for event in events:
         if isinstance(event, RemoteFailed):
             raise event.error

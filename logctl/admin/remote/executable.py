@@ -54,7 +54,8 @@ def _release_number(build: Build) -> list[int]:
 
 
 def build_from(digest: str, files: Mapping[str, str]) -> ExecutableBuild:
-    """`files`: the texts of the archive's `DESCRIBING_FILES`. They are parsed, and never run."""
+    """Return the build of an executable. `files`: the texts of the archive's `DESCRIBING_FILES`. They are parsed, and
+    never run."""
     version = _constants(files.get("site-packages/logctl/__init__.py", "")).get("__version__")
     commit, _, remark = files.get(f"site-packages/logctl/{STAMP}", "").strip().partition(" ")
     build = Build(str(version), commit if is_commit(commit) else None, bool(remark)) if version else None
@@ -114,7 +115,7 @@ class LogctlExecutable(NamedTuple):
 
 
 def executable_at(path: str | None) -> LogctlExecutable:
-    """The file at the path; without one, the running program if it is such a file. Raises UsageError."""
+    """Return the file at the path; without one, the running program if it is such a file. Raises UsageError."""
     if path is None and not zipfile.is_zipfile(sys.argv[0]):
         raise UsageError(
             "the running logctl is not a single-file executable, so it cannot be copied to a machine", _HINT
@@ -139,5 +140,5 @@ def executable_at(path: str | None) -> LogctlExecutable:
 
 
 def digest_of(data: bytes) -> str:
-    """As the machines report it of their files."""
+    """Return the digest in the form in which the machines report the digests of their files."""
     return hashlib.sha256(data).hexdigest()[:16]

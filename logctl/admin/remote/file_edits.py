@@ -22,12 +22,12 @@ def _pairs(text: str, source: str) -> list[Pair]:
 
 
 def settings_in(text: str, source: str) -> dict[str, str]:
-    """The settings of a file; the last line of a repeated name counts. Raises UsageError."""
+    """Return the settings of a file; the last line of a repeated name counts. Raises UsageError."""
     return {pair.name: pair.value for pair in _pairs(text, source)}
 
 
 def setting_lines(text: str, source: str) -> dict[str, int]:
-    """The number of the line that counts for each setting. Raises UsageError."""
+    """Return the number of the line that counts for each setting. Raises UsageError."""
     return {pair.name: pair.line for pair in _pairs(text, source)}
 
 
@@ -49,7 +49,7 @@ def edit_settings(text: str, edits: Edits, source: str) -> str:
 
 
 def unit_entries(text: str) -> dict[str, str]:
-    """The entries of a unit that `node install` decides: User and ExecStart."""
+    """Return the entries of a unit that `node install` decides: User and ExecStart."""
     return dict(_UNIT_ENTRY.findall(text))
 
 
@@ -62,7 +62,7 @@ def edit_unit(text: str, edits: Edits) -> str:
 
 
 def effective(present: Mapping[str, str], edits: Edits) -> dict[str, str | None]:
-    """The edits that change a value."""
+    """Return the edits that change a value."""
     return {name: value for name, value in edits.items() if present.get(name) != value}
 
 
@@ -76,7 +76,8 @@ def difference(present: Mapping[str, str], edits: Edits) -> Iterator[str]:
 
 
 def masked(name: str, value: str) -> str:
-    """The value of a setting or of a unit's line, without secrets. In a line, all after a secret's name is hidden."""
+    """Return the value of a setting or of a unit's line, without secrets. In a line, all after a secret's name is
+    hidden."""
     if looks_secret(name) and not _WITHOUT_SECRET.fullmatch(value):
         return HIDDEN
     assigned = (found for found in re.finditer(r"([\w.-]+)=", value) if looks_secret(found[1].lower()))

@@ -35,7 +35,7 @@ class ServiceEnded(OperationFailed):
 
 
 def _probe(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> tuple[str, list[str]]:
-    """The id of the service's process, '0' without a process; and the listeners that accept connections."""
+    """Return the id of the service's process, '0' without a process; and the listeners that accept connections."""
     command = ["python3", "-c", script_text("listeners"), host.service, json.dumps(listeners)]
     done = last_event(nodes.run([host.name], command))
     if done.code:
@@ -45,7 +45,8 @@ def _probe(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> tuple[
 
 
 def refuse_taken_ports(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> None:
-    """Before the start: another process at a port would pass for the node. Raises OperationFailed."""
+    """Refuse to start a node whose port is taken, because another process at a port would pass for the node. Raises
+    OperationFailed."""
     pid, listening = _probe(nodes, host, listeners)
     for name, address, port in listeners:
         if pid == "0" and name in listening:
@@ -58,8 +59,9 @@ def refuse_taken_ports(nodes: RemoteNodes, host: RemoteHost, listeners: Listener
 def wait_until_listening(
     cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, start: Mapping[str, Any], deadline: Deadline
 ) -> list[str]:
-    """`start` has the node's `listeners`, and in `need_quorum` the names of those that open only with a quorum.
-    Returns the names of the listeners that were not awaited. Raises ServiceEnded, and OperationFailed for a timeout."""
+    """Wait until the node's listeners accept connections. `start` has the node's `listeners`, and in `need_quorum` the
+    names of those that open only with a quorum. Returns the names of the listeners that were not awaited. Raises
+    ServiceEnded, and OperationFailed for a timeout."""
     first_pid, _ = _probe(nodes, host, [])
     skipped = list(start["need_quorum"]) if start["need_quorum"] and not _has_quorum(cluster, deadline) else []
     closed = [listener for listener in start["listeners"] if listener[0] not in skipped]

@@ -32,7 +32,8 @@ class Formatting(NamedTuple):
 
 
 def formatting_of(machine: MachineSurvey, settings: Mapping[str, str], *, has_cluster: bool) -> Formatting:
-    """`settings`: after the installation. `has_cluster`: the cluster runs, so it may have assigned the node id."""
+    """Return which directories the installation formats. `settings`: after the installation. `has_cluster`: the cluster
+    runs, so it may have assigned the node id."""
     planned = directories_in(settings)
     empty = machine.unformatted(planned)
     if machine.settings_text is None:
@@ -48,7 +49,8 @@ def with_loss(
     cluster: Snapshot | None,
     emptied: Collection[int | None],
 ) -> Formatting:
-    """`cluster`: all topics; None if the cluster does not answer. `emptied`: all nodes of the plan that lose data."""
+    """Return the formatting with the warnings of the data that the node has lost. `cluster`: all topics; None if the
+    cluster does not answer. `emptied`: all nodes of the plan that lose data."""
     if not formatting.replaces_data:
         return formatting
     lacks = f"node {host.node_id} has no data in {', '.join(formatting.directories)} on {host.name}"

@@ -122,7 +122,7 @@ class InstallNodes(NamedTuple):
     histories: Mapping[str, tuple[str, ...]] = {}
 
     def check(self) -> None:
-        """All was checked when the request was resolved."""
+        """Do nothing, because the request was checked when it was resolved."""
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(resources=tuple(Resource(KIND, node.host.name) for node in self.nodes))
@@ -170,7 +170,8 @@ class InstallNodes(NamedTuple):
         return Change(Resource(KIND, host.name), before, after), step
 
     def _flags(self, node: PlannedNode) -> EngineFlags:
-        """An installed node keeps its engine: only `node switch-engine` changes that safely."""
+        """Return the engine flags of the node's unit. An installed node keeps its engine: only `node switch-engine`
+        changes that safely."""
         command = unit_entries(node.machine.unit_text or "").get("ExecStart")
         flags = EngineFlags(node.host.engine) if command is None else EngineFlags.in_command(command)
         if flags.engine != "apache":
@@ -312,7 +313,7 @@ def _read_files(node: PlannedNode, unit: _PlannedFile) -> list[list[str]]:
 
 
 def _start(node: PlannedNode, flags: EngineFlags) -> dict[str, Any]:
-    """For `first_start.py`."""
+    """Return the listeners that `first_start.py` waits for."""
     listeners = [
         [item.name, item.host, item.port]
         for item in local_listeners(node.settings)
@@ -323,8 +324,8 @@ def _start(node: PlannedNode, flags: EngineFlags) -> dict[str, Any]:
 
 
 def _handover(node: PlannedNode, unit: _PlannedFile, run_as: str) -> dict[str, Any] | None:
-    """The paths that go from the unit's previous user to `run_as`. Raises OperationFailed for data that no unit of an
-    installation has used: another service may be using the data."""
+    """Return the paths that go from the unit's previous user to `run_as`. Raises OperationFailed for data that no unit
+    of an installation has used: another service may be using the data."""
     host, places, directories = node.host, places_of(node.host), directories_in(node.settings)
     if unit.present is None:
         for path in directories:

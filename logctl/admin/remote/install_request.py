@@ -82,7 +82,7 @@ class InstallRequest(NamedTuple):
         return self._replace(may_restart=False)
 
     def check(self) -> None:
-        """Nothing can be checked without the context."""
+        """Do nothing, because the checks need the context."""
 
     def resolve(self, session: Session) -> Operation:
         context = inventory_context(session)
@@ -230,7 +230,7 @@ class _Site:
             )
 
     def _check_protection(self, host: RemoteHost, settings: Settings) -> None:
-        """A new node must not lack a protection that the cluster has."""
+        """Refuse a new node that lacks a protection that the cluster has."""
         missing, installed = missing_protections(settings), self._found.installed()
         if self._is_secured and not is_secured(settings):
             raise UsageError(
@@ -254,7 +254,8 @@ class _Site:
     # -- the quorum ----------------------------------------------------------------------------------------------------
 
     def _find_membership(self) -> Membership | None:
-        """None where no chosen node needs the quorum, or the cluster is down and only a vote could be missing."""
+        """Return the quorum's members, or None where no chosen node needs the quorum, or the cluster is down and only a
+        vote could be missing."""
         session = self._session
         if self._new:
             return membership_for(session, self._found, self._new, self._planned_membership())
@@ -327,7 +328,8 @@ class _Site:
         return node
 
     def with_present_voters(self, nodes: tuple[PlannedNode, ...]) -> tuple[PlannedNode, ...]:
-        """Each node looks for the quorum at the running cluster's voters, and at those that the plan adds."""
+        """Return the nodes with settings that look for the quorum at the running cluster's voters, and at those that
+        the plan adds."""
         membership = self._membership
         if BOOTSTRAP_SERVERS in (*self._given, *self._request.unset):
             return nodes
@@ -345,7 +347,8 @@ class _Site:
         )
 
     def with_first_start(self, nodes: tuple[PlannedNode, ...]) -> tuple[PlannedNode, ...]:
-        """The last node of a new cluster waits for all, if each voter is installed and the context can log in."""
+        """Return the nodes with what each start waits for. The last node of a new cluster waits for all, if each voter
+        is installed and the context can log in."""
         membership, new = self._membership, [node for node in nodes if node.host.name in self._new]
         present = self._found.installed() | {node.host.name: node.settings for node in nodes}
         ids = {host.node_id for host in self._members if host.name in present}
@@ -368,7 +371,7 @@ class _Site:
         )
 
     def _topics(self) -> Snapshot | None:
-        """None if the cluster does not answer."""
+        """Return a snapshot of all topics, or None if the cluster does not answer."""
         session = self._session
         session.deadline.renew()
         if has_listening_server(session.cluster):
@@ -521,5 +524,5 @@ class _Site:
 
 
 def _lacking_in(protocol: str) -> set[str]:
-    """The protections that a client's security protocol does not prove."""
+    """Return the protections that a client's security protocol does not prove."""
     return (set() if protocol.endswith("SSL") else {"TLS"}) | (set() if protocol.startswith("SASL") else {"login"})

@@ -21,8 +21,9 @@ _ROUND_S: Final = 5.0
 
 
 def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str, Any]) -> bool:
-    """`awaited` has `machines`: name -> whether the node is a broker. For a new cluster it also has `broker`: the
-    machine, host and port of a client listener. Returns False if this machine cannot reach that listener.
+    """Wait until the nodes have joined the cluster. `awaited` has `machines`: name -> whether the node is a broker. For
+    a new cluster it also has `broker`: the machine, host and port of a client listener. Returns False if this machine
+    cannot reach that listener.
 
     Raises OperationFailed, also for a timeout.
     """

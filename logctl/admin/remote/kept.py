@@ -39,7 +39,7 @@ class Lines:
         self._begun = ""
 
     def add(self, data: bytes) -> str:
-        """The lines that are complete now; a very long one is not waited for."""
+        """Add output, and return the lines that are complete now. A very long line is returned without its end."""
         text = self._begun + self._decoder.decode(data)
         end = text.rfind("\n") + 1
         if len(text) - end > _LONGEST_LINE:
@@ -48,6 +48,6 @@ class Lines:
         return text[:end]
 
     def rest(self) -> str:
-        """What the last line has without an end."""
+        """Return the last line if it has no line break."""
         text, self._begun = self._begun + self._decoder.decode(b"", True), ""
         return text

@@ -51,7 +51,7 @@ class SiteBuilds(NamedTuple):
     failures: Mapping[str, LogctlError]
 
     def by_build(self) -> dict[ExecutableBuild, list[str]]:
-        """The names of the machines, by their installed build."""
+        """Return the names of the machines, by their installed build."""
         names: dict[ExecutableBuild, list[str]] = {}
         for name, machine in self.machines.items():
             names.setdefault(machine.installed, []).append(name)

@@ -190,14 +190,14 @@ class InstallArguments(RestoreArguments):
 
 
 def machines_of(session: Session) -> RemoteNodes:
-    """The machines of the context in force. Raises UsageError."""
+    """Return the machines of the context in force. Raises UsageError."""
     return RemoteNodes(inventory(session.context)[1], session.ask, warn=session.cluster.warn_operator)
 
 
 def observe_each(
     session: Session, names: Sequence[str], observe: Callable[[RemoteNodes, str], State]
 ) -> ObservedStates:
-    """The state of each resource on the machines. The failure of one resource does not end the observation."""
+    """Read the state of each resource on the machines. The failure of one resource does not end the observation."""
     states: dict[str, State] = {}
     failures: dict[str, LogctlError] = {}
     with machines_of(session) as nodes:
@@ -210,7 +210,7 @@ def observe_each(
 
 
 def observe_machines(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The digests of a node's files on each machine, and whether its service is active."""
+    """Read the digests of a node's files on each machine, and whether its service is active."""
 
     def observe(nodes: RemoteNodes, name: str) -> State:
         host = nodes.hosts[name]
@@ -262,7 +262,7 @@ def query_machines(
 
 
 def _answer_of(done: RemoteDone, host: RemoteHost) -> dict[str, Any]:
-    """The JSON that a Python script has printed. Raises OperationFailed."""
+    """Return the JSON that a Python script has printed. Raises OperationFailed."""
     if done.code == 127:
         raise OperationFailed(f"{done.host} has no python3", "install Python 3.11 or newer on the machine")
     refuse_failure(done, "cannot inspect the node's files")
@@ -288,7 +288,7 @@ def write_history(nodes: RemoteNodes, host: RemoteHost, digests: Sequence[str]) 
 
 @action("machine.install")
 def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcomes | RunningAction:
-    """The action that brings a node to a machine; it does again what an interrupted run has done."""
+    """Bring a node to a machine, and do again what an interrupted run has done."""
     name = str(arguments["node"])
     data = read_file(arguments["source"], ARTIFACT_MAX_BYTES) if "source" in arguments else None
     if data is not None and digest_of(data) != arguments["digest"]:
@@ -367,8 +367,8 @@ def _awaited_result(session: Session, nodes: RemoteNodes, host: RemoteHost, argu
 
 
 def _started(session: Session, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> Outcomes:
-    """An installed node whose process ends gets its previous files back. Any other failure is reported for the cluster,
-    not for the machine: the files stay, and `audit undo` must remove them."""
+    """Wait for the node's start. An installed node whose process ends gets its previous files back. Any other failure
+    is reported for the cluster, not for the machine: the files stay, and `audit undo` must remove them."""
     sentence, failure = f"installed node {host.node_id} on {host.name}", None
     try:
         sentence += _awaited_result(session, nodes, host, arguments)
@@ -451,7 +451,7 @@ def _group_id(nodes: RemoteNodes, host: RemoteHost, user: str) -> str:
 
 @action("machine.restore")
 def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes:
-    """The action that puts back the files that an installation replaced, and stops a service that it started."""
+    """Put back the files that an installation replaced, and stop a service that the installation started."""
     name = str(arguments["node"])
     if dry:
         return {}
@@ -482,7 +482,7 @@ def _kept_files(host: RemoteHost, digests: Mapping[str, Any]) -> list[str]:
 
 @action("machine.uninstall")
 def uninstall(session: Session, arguments: UninstallArguments, dry: bool) -> Outcomes:
-    """The action that stops the service and removes its files; the data stays."""
+    """Stop the service and remove its files; the data stays."""
     name = str(arguments["node"])
     if dry:
         return {}

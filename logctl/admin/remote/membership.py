@@ -56,7 +56,7 @@ class Membership(NamedTuple):
         return self.is_new and host.node_id in self.voters
 
     def format_flags(self, host: RemoteHost, cluster_id: str) -> list[str]:
-        """Of `node format`."""
+        """Return the flags of `node format` for this node."""
         if self.is_static:
             return []
         if not self.is_initial_voter(host):
@@ -82,7 +82,7 @@ class Membership(NamedTuple):
             )
 
     def refuse_running_id(self, host: RemoteHost) -> None:
-        """For a machine without data. Raises Declined if another process uses its node id."""
+        """Raise Declined if another process uses the node id of this machine, which has no data."""
         if self.quorum is None:
             return
         for replica in (*self.quorum.voters, *self.quorum.observers):
@@ -101,8 +101,8 @@ def initial_directory_id(cluster_id: str, node_id: int) -> str:
 
 
 def initial_voters(hosts: Sequence[RemoteHost]) -> list[RemoteHost]:
-    """The nodes with the role controller; without any, the lowest three ids among the nodes without `roles`, or the
-    lowest of fewer. Raises UsageError."""
+    """Return the nodes with the role controller; without any, the lowest three ids among the nodes without `roles`, or
+    the lowest of fewer. Raises UsageError."""
     stated = [host for host in hosts if "controller" in host.roles]
     free = sorted((host for host in hosts if not host.roles), key=lambda host: host.node_id or 0)
     if not stated and not free:
@@ -139,8 +139,8 @@ def running_membership(session: Session, site: SiteSurvey, deadline: Deadline) -
 
 
 def membership_for(session: Session, site: SiteSurvey, chosen: Sequence[str], planned: Membership) -> Membership:
-    """The quorum for new nodes on the `chosen` machines. `planned`: the voters that the inventory gives a new cluster.
-    Raises LogctlError where the quorum cannot be determined."""
+    """Return the quorum for new nodes on the `chosen` machines. `planned`: the voters that the inventory gives a new
+    cluster. Raises LogctlError where the quorum cannot be determined."""
     _refuse_other_clusters(site, str(session.expected_cluster_id))
     with_records = [name for name, machine in site.machines.items() if machine.has_records]
     is_formatted = any(machine.cluster_id is not None for machine in site.machines.values())
@@ -168,7 +168,8 @@ def _refuse_other_clusters(site: SiteSurvey, cluster_id: str) -> None:
 
 
 def _unstarted(site: SiteSurvey, planned: Membership, cluster_id: str) -> Membership:
-    """A cluster that has had no controller yet. Nodes that are installed already have decided its voters."""
+    """Return the membership of a cluster that has had no controller yet. Nodes that are installed already have decided
+    its voters."""
     for name, machine in site.machines.items():
         if voters := static_voters(machine.settings):
             return Membership(voters, is_static=True, is_new=True)
@@ -184,7 +185,8 @@ def _unstarted(site: SiteSurvey, planned: Membership, cluster_id: str) -> Member
 
 
 def _of_formatted(site: SiteSurvey, planned: Membership, cluster_id: str) -> Membership:
-    """For nodes that get files for the data that they have, while the cluster is down. Nothing is formatted."""
+    """Return the membership for nodes that get files for the data that they have, while the cluster is down. Nothing is
+    formatted."""
     for settings in site.installed().values():
         if voters := static_voters(settings):
             return Membership(voters, is_static=True)

@@ -76,7 +76,7 @@ class NodePlaces(NamedTuple):
 
 
 def file_bytes(text: str) -> bytes:
-    """The content of a text file; bytes that were read from a machine and are not UTF-8 stay as they were."""
+    """Return the content of a text file; bytes that were read from a machine and are not UTF-8 stay as they were."""
     return text.encode("utf-8", "surrogateescape")
 
 
@@ -89,14 +89,15 @@ def data_directories(host: RemoteHost) -> tuple[str, ...]:
 
 
 def directories_in(settings: Mapping[str, str]) -> tuple[str, ...]:
-    """The log directories and the metadata directory, as far as they are absolute paths without variables."""
+    """Return the log directories and the metadata directory, as far as they are absolute paths without variables."""
     listed = f"{settings.get('log.dirs') or settings.get('log.dir', '')},{settings.get('metadata.log.dir', '')}"
     paths = dict.fromkeys(map(str.strip, listed.split(",")))
     return tuple(path for path in paths if path.startswith("/") and "${" not in path)
 
 
 def files_in(settings: Mapping[str, str]) -> list[tuple[str, str]]:
-    """The files that a node reads at its start, each with the name of its setting. Paths with variables are omitted."""
+    """Return the files that a node reads at its start, each with the name of its setting. Paths with variables are
+    omitted."""
     found = []
     for name, value in settings.items():
         paths = [value] if name.endswith(_FILE_SETTINGS) else _FILE_IN_VALUE.findall(value)
@@ -119,7 +120,7 @@ class EngineFlags(NamedTuple):
 
     @classmethod
     def in_command(cls, command: str) -> EngineFlags:
-        """Of a unit's ExecStart."""
+        """Return the flags in a unit's ExecStart."""
         return cls.in_words(command_words(command))
 
     def words(self) -> list[str]:
@@ -128,18 +129,18 @@ class EngineFlags(NamedTuple):
         return words + (["--translate"] if self.translate else [])
 
     def applied(self, command: str) -> str:
-        """A unit's ExecStart with these flags in place of its own."""
+        """Return a unit's ExecStart with these flags in place of its own."""
         return " ".join([_ENGINE_FLAG.sub("", command.replace("\\\n", " ")).rstrip(), *map(unit_word, self.words())])
 
 
 def start_command(host: RemoteHost, python: str) -> str:
-    """A unit's ExecStart without engine flags. `python`: the interpreter of the machine."""
+    """Return a unit's ExecStart without engine flags. `python`: the interpreter of the machine."""
     places = places_of(host)
     return unit_command(python, [places.executable, "node", "start", "--config", places.settings])
 
 
 def unit_text(host: RemoteHost, python: str, run_as: str, flags: EngineFlags) -> str:
-    """The unit that runs the node in the foreground."""
+    """Return the unit that runs the node in the foreground."""
     return service_unit(
         f"{'Apache Kafka' if flags.engine == 'apache' else 'logctl'} node {host.node_id}",
         run_as,

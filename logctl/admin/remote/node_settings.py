@@ -98,7 +98,7 @@ def _reachable(listener: NodeListener, host: RemoteHost) -> NodeListener:
 
 
 def controller_listener(host: RemoteHost, settings: Settings) -> NodeListener:
-    """The address at which other nodes reach this controller. Raises UsageError."""
+    """Return the address at which other nodes reach this controller. Raises UsageError."""
     name = _controller_name(settings)
     found = next((listener for listener in advertised_listeners(host, settings) if listener.name == name), None)
     if found is None:
@@ -108,13 +108,13 @@ def controller_listener(host: RemoteHost, settings: Settings) -> NodeListener:
 
 
 def client_listener(host: RemoteHost, settings: Settings) -> NodeListener | None:
-    """The first advertised address for clients; None for a node that is no broker."""
+    """Return the first advertised address for clients; None for a node that is no broker."""
     names = _controller_name(settings), "INTERNAL"
     return next((listener for listener in advertised_listeners(host, settings) if listener.name not in names), None)
 
 
 def local_listeners(settings: Settings) -> list[NodeListener]:
-    """With addresses that the node's own machine can connect to."""
+    """Return the listeners, with addresses that the node's own machine can connect to."""
     return [listener._replace(host=_LOOPBACK.get(listener.host, listener.host)) for listener in listeners_in(settings)]
 
 
@@ -139,7 +139,7 @@ def tls_listeners(settings: Settings) -> list[NodeListener]:
 
 
 def host_names(host: RemoteHost, settings: Settings) -> list[str]:
-    """The names and addresses that the node's certificate must be valid for."""
+    """Return the names and addresses that the node's certificate must be valid for."""
     bound = (_reachable(listener, host) for listener in listeners_in(settings))
     return list(
         dict.fromkeys([host.host, *(listener.host for listener in (*advertised_listeners(host, settings), *bound))])
@@ -150,7 +150,7 @@ def host_names(host: RemoteHost, settings: Settings) -> list[str]:
 
 
 def new_settings(host: RemoteHost, roles: Sequence[str], given: Settings, *, secure: bool) -> dict[str, str]:
-    """All settings of a new node but those of its quorum and of replication. `given`: from --config."""
+    """Return all settings of a new node but those of its quorum and of replication. `given`: from --config."""
     settings = {
         "node.id": str(host.node_id),
         "process.roles": ",".join(roles),
@@ -179,7 +179,8 @@ def replication_settings(broker_count: int) -> dict[str, str]:
 
 
 def _listeners(host: RemoteHost, roles: Sequence[str], present: Settings, *, secure: bool) -> list[NodeListener]:
-    """Those of the inventory. Where it names none for a purpose: the node's present listener, or the default."""
+    """Return the inventory's listeners. Where the inventory names none for a purpose, take the node's present listener,
+    or the default."""
     stated, existing = _parsed(host.listeners, host.host), listeners_in(present)
     controller = _controller_name(present)
 
@@ -209,7 +210,7 @@ def _listeners(host: RemoteHost, roles: Sequence[str], present: Settings, *, sec
 def _listener_settings(
     host: RemoteHost, listeners: Sequence[NodeListener], present: Settings, *, secure: bool
 ) -> dict[str, str]:
-    """`listeners`, and the settings that must agree with that list."""
+    """Return the setting `listeners`, and the settings that must agree with that list."""
     names, controller = [listener.name for listener in listeners], _controller_name(present)
     settings = {"listeners": ",".join(map(str, listeners))}
     if "advertised.listeners" in present or any(listener.host in _WILDCARDS for listener in listeners):
@@ -260,7 +261,8 @@ def with_listener_for_old_nodes(host: RemoteHost, settings: Settings) -> dict[st
 
 
 def inventory_edits(host: RemoteHost, present: Settings) -> dict[str, str]:
-    """The values that the inventory's rack, roles, listeners and settings give a node with the `present` settings."""
+    """Return the values that the inventory's rack, roles, listeners and settings give a node with the `present`
+    settings."""
     edits = {"broker.rack": host.rack} if host.rack else {}
     roles, secure = host.roles or roles_in(present), is_secured(present)
     if roles != roles_in(present):
@@ -276,7 +278,7 @@ def inventory_edits(host: RemoteHost, present: Settings) -> dict[str, str]:
 
 
 def missing_protections(settings: Settings) -> dict[str, list[str]]:
-    """'TLS' and 'login', each with the listeners that lack it, and 'ACLs' without an authorizer."""
+    """Return 'TLS' and 'login', each with the listeners that lack it, and 'ACLs' without an authorizer."""
     lower = {name.lower(): value for name, value in settings.items()}
     mapped, mode = protocols_of(settings), settings.get("ssl.mode", "require")
     missing: dict[str, list[str]] = {}
@@ -299,7 +301,7 @@ def is_open(settings: Settings, listener: NodeListener) -> bool:
 
 
 def missing_text(missing: Mapping[str, Sequence[str]]) -> str:
-    """'no TLS on listener PLAINTEXT, no ACLs'."""
+    """Return a text such as 'no TLS on listener PLAINTEXT, no ACLs'."""
     parts = (
         f"no {kind} on {'listener' if len(names) == 1 else 'listeners'} {' and '.join(names)}"
         if names

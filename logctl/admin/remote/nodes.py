@@ -147,7 +147,7 @@ class RemoteNodes:
     # -- what can be done --------------------------------------------------------------------------------------------
 
     def host_keys(self, hosts: Iterable[str] | None) -> Generator[RemoteEvent, None, None]:
-        """The key that each host shows, as RemoteKey. No login takes place; jump hosts must be known."""
+        """Yield the key that each host shows, as RemoteKey. No login takes place; jump hosts must be known."""
         return self._all(hosts, lambda host: _Task(), self._connect_timeout_s)
 
     def run(
@@ -213,7 +213,7 @@ class RemoteNodes:
         timeout_s: float = COMMAND_TIMEOUT_S,
         max_bytes: int = _LARGEST_FILE,
     ) -> Generator[RemoteEvent, None, None]:
-        """The content of a file on each host, by default up to 16 MiB, as `stdout` of RemoteDone."""
+        """Yield the content of a file on each host, by default up to 16 MiB, as `stdout` of RemoteDone."""
 
         def check(done: RemoteDone) -> None:
             if done.cut:
@@ -234,7 +234,7 @@ class RemoteNodes:
         follow: bool = False,
         timeout_s: float = COMMAND_TIMEOUT_S,
     ) -> Generator[RemoteEvent, None, None]:
-        """The log of the node on each host: from the journal of systemd, or from the file of the inventory.
+        """Yield the log of the node on each host: from the journal of systemd, or from the file of the inventory.
 
         `since_s`: only what is younger, by the host's clock; only the journal can do that. `follow`: until cancelled.
         """
@@ -297,7 +297,8 @@ class RemoteNodes:
             self._running.discard(work)
 
     def _answer(self, purpose: str) -> str | LogctlError:
-        """Each question is asked once; its answer holds for all hosts."""
+        """Return the operator's answer, or the error that prevented the question. Each question is asked once; its
+        answer holds for all hosts."""
         try:
             return self._ask(purpose)
         except LogctlError as error:
@@ -306,7 +307,7 @@ class RemoteNodes:
     # -- connections -------------------------------------------------------------------------------------------------
 
     def connection(self, host: RemoteHost, ask: AskSecret) -> SshConnection:
-        """An open connection, for the threads of this module. Raises what `SshConnection.login` raises."""
+        """Return an open connection, for the threads of this module. Raises what `SshConnection.login` raises."""
         with self._lock:
             lock = self._locks.setdefault(host.name, threading.Lock())
         with lock:
@@ -321,7 +322,7 @@ class RemoteNodes:
             return found
 
     def shown_key(self, host: RemoteHost, ask: AskSecret) -> HostKey:
-        """The key of the host, over a connection that is closed again."""
+        """Return the key of the host, over a connection that is closed again."""
         connection = SshConnection(host, self._connect_timeout_s, self.way_to(host, ask))
         try:
             return connection.negotiate(self.known_hosts)
@@ -329,12 +330,12 @@ class RemoteNodes:
             connection.close()
 
     def way_to(self, host: RemoteHost, ask: AskSecret) -> SshConnection | None:
-        """The connection to the jump host. Raises UsageError for jump hosts that lead in a circle."""
+        """Return the connection to the jump host. Raises UsageError for jump hosts that lead in a circle."""
         way = jump_hosts(host, self.hosts)
         return self.connection(way[-1], ask) if way else None
 
     def _warn_of_ignored_options(self, names: Iterable[str]) -> None:
-        """Each option once, with the first machine or jump host that has it."""
+        """Warn once of each ignored option, and name the first machine or jump host that has the option."""
         for name in names:
             hosts = [self.hosts[name]]
             with suppress(UsageError):  # the connection reports a wrong jump host

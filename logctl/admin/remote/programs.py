@@ -254,7 +254,7 @@ class ReplacePrograms(NamedTuple):
         return {build.digest: build for build in builds}
 
     def check(self) -> None:
-        """The machines were checked when they were read."""
+        """Do nothing, because the machines were checked when they were read."""
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(None)
@@ -314,7 +314,7 @@ def _change_text(old: NodeProgram, new: NodeProgram, builds: Mapping[str, Execut
 
 
 def observe_programs(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The program that each machine's service gets at its next start."""
+    """Read the program that each machine's service gets at its next start."""
 
     def observe(nodes: RemoteNodes, name: str) -> State:
         return installation_of(nodes, host_named(nodes, name)).program.state()
@@ -392,7 +392,7 @@ class _ReplacedService(RemoteService):
 
 @action("program.replace")
 def replace_program(session: Session, arguments: ReplaceArguments, dry: bool) -> Outcomes | RunningAction:
-    """The action of a step."""
+    """Replace the program that a machine's service starts."""
     wanted, source = NodeProgram.of(arguments["program"]), arguments["source"]
     try:
         data = None if source is None else read_file(source, ARTIFACT_MAX_BYTES)

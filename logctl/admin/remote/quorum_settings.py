@@ -76,7 +76,8 @@ def servers_edit(host: RemoteHost, settings: Settings, voters: Voters | None) ->
 
 
 def edit_step(host: RemoteHost, present: Settings, edits: Edits, purpose: str, sentence: str) -> tuple[Change, Step]:
-    """`purpose` distinguishes the edits of one plan to one file."""
+    """Return the change and the step that edit a machine's settings file. `purpose` distinguishes the edits of one plan
+    to one file."""
     resource, before = Resource(_KIND, f"{host.name}@{purpose}"), {name: present.get(name) for name in edits}
     arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=dict(edits))
     undo_arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=before)
@@ -136,7 +137,7 @@ def with_voter_settings(session: Session, operation: Operation, left_out: Collec
 
 
 def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The settings that follow from the voters, none of which holds a secret. A name is MACHINE@PURPOSE."""
+    """Read the settings that follow from the voters, none of which holds a secret. A name is MACHINE@PURPOSE."""
 
     def observe(nodes: RemoteNodes, name: str) -> State:
         settings = survey_of(nodes, host_named(nodes, name.partition("@")[0])).settings
@@ -148,7 +149,7 @@ def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates
 
 @action("node-settings.edit")
 def edit_node_settings(session: Session, arguments: SettingsEditArguments, dry: bool) -> Outcomes:
-    """The action that edits lines of a machine's settings file."""
+    """Edit lines of a machine's settings file."""
     name, edits, resource = str(arguments["node"]), dict(arguments["edits"]), Resource(_KIND, arguments["resource"])
     if dry:
         return {}

@@ -57,7 +57,7 @@ class _Members(NamedTuple):
 
 
 def _members(cluster: Cluster, deadline: Deadline) -> _Members | None:
-    """None if the cluster does not answer. Raises AccessDenied."""
+    """Return the cluster's members, or None if the cluster does not answer. Raises AccessDenied."""
     if not has_listening_server(cluster):
         return None
     try:
@@ -75,7 +75,8 @@ def _members(cluster: Cluster, deadline: Deadline) -> _Members | None:
 
 
 def checked_removal(plan: Plan, session: Session) -> Plan:
-    """The plan with its effect on the cluster in the preview. Raises Declined for a node that the cluster needs."""
+    """Return the plan with its effect on the cluster in the preview. Raises Declined for a node that the cluster
+    needs."""
     if all(step.action != UNINSTALL for step in plan.steps):
         return plan
     known = inventory(session.context)[1]

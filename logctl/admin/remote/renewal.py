@@ -144,7 +144,7 @@ class _Renewal(NamedTuple):
     expiry_warnings: tuple[str, ...]
 
     def check(self) -> None:
-        """The machines were checked when they were read."""
+        """Do nothing, because the machines were checked when they were read."""
 
     def wants(self) -> SnapshotRequest:
         return (
@@ -190,7 +190,8 @@ def _verify_step(node: _RenewedNode) -> Step:
 
 
 def _probe(nodes: RemoteNodes, host: RemoteHost, machine: MachineSurvey | None) -> dict[str, Any]:
-    """The fingerprint of the keystore's certificate, and with a `machine` of the certificate at each listener."""
+    """Return the fingerprint of the keystore's certificate, and with a `machine` of the certificate at each
+    listener."""
     listeners = [] if machine is None else tls_listeners(machine.settings)
     return query_machine(
         nodes, host, [script_text("certificates"), places_of(host).keystore, json.dumps(listeners)], Deadline(_QUERY_S)
@@ -198,7 +199,7 @@ def _probe(nodes: RemoteNodes, host: RemoteHost, machine: MachineSurvey | None) 
 
 
 def _outdated(probed: Mapping[str, Any]) -> list[str]:
-    """The listeners that do not present the keystore's certificate."""
+    """Return the listeners that do not present the keystore's certificate."""
     return [name for name, fingerprint in probed["presented"].items() if fingerprint != probed["file"]]
 
 

@@ -150,7 +150,7 @@ class InventoryNodes(NamedTuple):
 
 
 def inventory_nodes(session: Session, names: Sequence[str], options: RollingOptions) -> InventoryNodes:
-    """The named machines, or without names those of all nodes of the cluster. Raises UsageError."""
+    """Return the named machines, or without names those of all nodes of the cluster. Raises UsageError."""
     if session.context is None:
         raise UsageError(
             "managing nodes on other machines requires a context with an inventory, but no context is in use",
@@ -211,7 +211,8 @@ def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: boo
 def services_restart(
     nodes: InventoryNodes, command: Sequence[str] = (), expected: Mapping[str, ExpectedChange] | None = None
 ) -> Operation:
-    """`command` runs on each machine before its restart, and the machine's `expected` change is verified afterwards."""
+    """Return the operation that restarts the nodes in turn. `command` runs on each machine before its restart, and the
+    machine's `expected` change is verified afterwards."""
     steps = tuple(
         _restart_step(nodes, host, command, expected[host.name] if expected else None) for host in nodes.hosts
     )
@@ -253,7 +254,7 @@ def observe_services(session: Session, names: tuple[str, ...]) -> ObservedStates
 
 @action("service.restart")
 def restart_service(session: Session, arguments: RestartServiceArguments, dry: bool) -> Outcomes | RunningAction:
-    """The action of a step."""
+    """Restart the service of one machine."""
     return {} if dry else _restarting(session, arguments)
 
 

@@ -91,7 +91,7 @@ class SiteSecurity(NamedTuple):
             make_admin(self.folder.parent)
 
     def expiry_warnings(self, days: int = CERTIFICATE_DAYS) -> tuple[str, ...]:
-        """Of the CA that will sign; none for a CA that is yet to be created."""
+        """Return the warnings about the end of the CA that will sign. A CA that is yet to be created has none."""
         source = self.folder if self.exists and (self.folder / "ca.key").exists() else self.own_ca
         return () if source is None else _authority(Path(source)).expiry_warnings(days)
 
@@ -123,7 +123,7 @@ def _text(path: Path) -> str:
 
 
 def _certificates(path: Path) -> bytes:
-    """The certificates of a PEM file, without a key that the file may have beside them."""
+    """Return the certificates of a PEM file, without a key that the file may have beside them."""
     from cryptography.hazmat.primitives.serialization import Encoding
     from cryptography.x509 import load_pem_x509_certificates
 
@@ -131,5 +131,5 @@ def _certificates(path: Path) -> bytes:
 
 
 def _first_certificate(text: str) -> str:
-    """Its base64 without white space."""
+    """Return the first certificate's base64 without white space."""
     return "".join(text.partition("-----BEGIN CERTIFICATE-----")[2].partition("-----")[0].split())

@@ -83,7 +83,8 @@ class StopRequest(NamedTuple):
             session.deadline.renew()
 
     def _steps(self, hosts: Sequence[RemoteHost]) -> tuple[Step, ...]:
-        """The last step's undo starts all nodes together, because no node joins before a majority of voters runs."""
+        """Return a step that stops each node. The last step's undo starts all nodes together, because no node joins
+        before a majority of voters runs."""
         steps = []
         for number, host in enumerate(hosts, 1):
             stopped = [earlier.name for earlier in hosts[:number]]
@@ -96,7 +97,7 @@ class StopRequest(NamedTuple):
 
 @action("unit.stop")
 def stop_unit(session: Session, arguments: StopUnitArguments, dry: bool) -> Outcomes:
-    """The action that checks the live cluster again, and stops a node's unit; the unit stays enabled."""
+    """Check the live cluster again, and stop a node's unit; the unit stays enabled."""
     name, node_id = str(arguments["node"]), int(arguments["node_id"])
     if dry:
         return {}

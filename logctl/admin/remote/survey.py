@@ -61,7 +61,7 @@ class SiteSurvey(NamedTuple):
     failures: Mapping[str, LogctlError]
 
     def installed(self) -> dict[str, Mapping[str, str]]:
-        """The settings of the machines that have a node."""
+        """Return the settings of the machines that have a node."""
         return {name: machine.settings for name, machine in self.machines.items() if machine.settings}
 
 
@@ -85,7 +85,8 @@ def survey_of(nodes: RemoteNodes, host: RemoteHost) -> MachineSurvey:
 
 
 def refuse_other_service(host: RemoteHost, machine: MachineSurvey) -> None:
-    """The default of `service` follows `engine`, which the operator updates after a switch of the engine."""
+    """Refuse a machine whose node runs under another unit than the inventory names. The default of `service` follows
+    `engine`, which the operator updates after a switch of the engine."""
     others = [unit for unit in UNITS.values() if unit in machine.units]
     if machine.unit_text is None and machine.cluster_id is not None and others:
         raise OperationFailed(

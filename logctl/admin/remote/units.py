@@ -124,7 +124,7 @@ def units_start(hosts: Sequence[RemoteHost], cluster_id: str | None) -> Operatio
 
 @action("unit.start")
 def start_units(session: Session, arguments: StartUnitsArguments, dry: bool) -> Outcomes | RunningAction:
-    """The action that starts services, and waits until their nodes have joined the cluster."""
+    """Start services, and wait until their nodes have joined the cluster."""
     names = list(arguments["nodes"])
     return {} if dry else _starting(session, names)
 
@@ -224,7 +224,7 @@ def _leaving_machine(session: Session, arguments: UnitArguments) -> Iterator[tup
 
 @action("unit.disable")
 def disable_unit(session: Session, arguments: UnitArguments, dry: bool) -> Outcomes:
-    """The action that stops a drained node, and keeps it from starting at a boot."""
+    """Stop a drained node, and keep the node from starting at a boot."""
     name, node_id = str(arguments["node"]), int(arguments["node_id"])
     if dry:
         return {}
@@ -245,7 +245,7 @@ def _refuse_unit_in_use(host: RemoteHost, state: Mapping[str, bool]) -> None:
 
 @action("unit.set-aside")
 def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Outcomes:
-    """The action that renames the log directories and the settings file of a stopped node; nothing is deleted."""
+    """Rename the log directories and the settings file of a stopped node; nothing is deleted."""
     name, node_id = str(arguments["node"]), int(arguments["node_id"])
     if dry:
         return {}

@@ -124,7 +124,7 @@ def _compare_user(declared: Declared, part: KindPlan, item: Item, user: User | N
 
 
 def _logins(wanted: DeclaredUser, missing: list[str], user: User | None, snapshot: Snapshot) -> Iterator[Plan]:
-    """The first password creates the user; each further one is added to it."""
+    """Yield a plan for each missing mechanism. The first password creates the user; each further one is added to it."""
     now = {} if user is None else dict(user.mechanisms)
     for mechanism in missing:
         credential = users.Credential(wanted.password or "", mechanism, wanted.iterations or users.DEFAULT_ITERATIONS)

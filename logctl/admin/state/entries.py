@@ -107,7 +107,8 @@ def read_quota(value: Value) -> list[DeclaredQuota]:
 
 
 def _entity_name(value: Value) -> str | None:
-    """None for the default entity. A client that is itself named <default> is written {name: <default>}."""
+    """Return the entity's name, or None for the default entity. A client that is itself named <default> is written
+    {name: <default>}."""
     if value.is_mapping:
         return value.fields(("name",), required=("name",))["name"].text()
     return None if value.text() == DEFAULT else value.text()

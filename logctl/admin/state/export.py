@@ -74,9 +74,9 @@ def export_scope(kinds: Sequence[str] | None, patterns: Mapping[str, Sequence[st
 
 
 def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_offered: bool = False) -> Exported:
-    """The kinds whose scope is not None, as far as the scope covers them. With `as_far_as_offered`, kinds that the
-    cluster does not support are left out with a sentence, and kinds that the user may not read are failures; otherwise
-    they raise. So does a name that does not exist, where nothing else is found."""
+    """Export the kinds whose scope is not None, as far as the scope covers them. With `as_far_as_offered`, kinds that
+    the cluster does not support are left out with a sentence, and kinds that the user may not read are failures;
+    otherwise they raise. So does a name that does not exist, where nothing else is found."""
     found: dict[str, Any] = {}
     left_out: list[str] = []
     failures: dict[str, LogctlError] = {}
@@ -157,8 +157,8 @@ def _of_service(
     exported: Exported,
     is_optional: bool,
 ) -> dict[str, Any]:
-    """`is_optional`: a cluster may lack the service, and a service that fails does not stop the export. The file then
-    has neither the section nor its scope."""
+    """Return the exported section of a service. `is_optional`: a cluster may lack the service, and a service that fails
+    does not stop the export. The file then has neither the section nor its scope."""
     try:
         if is_optional and section.service and find_service(session, section.service) is None:
             return {}
@@ -272,7 +272,7 @@ def _quotas(
 
 
 def quota_document(quota: Quota) -> dict[str, Any]:
-    """As a state file has it: {'user': 'alice', 'limits': {'producer_byte_rate': 10485760}}."""
+    """Return the quota as a state file has it: {'user': 'alice', 'limits': {'producer_byte_rate': 10485760}}."""
     names = {"user": "user", "client-id": "client_id", "ip": "ip"}
     special: dict[str | None, object] = {None: DEFAULT, DEFAULT: {"name": DEFAULT}}
     subject = {names[kind]: special.get(name, name) for kind, name in quota.subject.parts}

@@ -224,7 +224,7 @@ class Declared(NamedTuple):
 
 
 def thing_of(wanted: object) -> Rule | str:
-    """What scopes are compared with."""
+    """Return the ACL or the name with which scopes are compared."""
     return wanted if isinstance(wanted, Rule) else str(wanted)
 
 
@@ -346,7 +346,7 @@ def declared_in(
     *,
     strimzi_users: bool = False,
 ) -> Declared:
-    """What the documents declare together. Raises UsageError."""
+    """Return what the documents declare together. Raises UsageError."""
     documents = list(documents)
     refuse_large_expansion(documents)
     items: list[Item] = []
@@ -493,12 +493,12 @@ _OF_A_LISTING: Final = ("cluster_id", "complete", "errors")
 
 
 def read_acls(path: str) -> list[Rule]:
-    """The ACLs of a document that `acl export` or `acl list` wrote, or of a state file. Raises UsageError."""
+    """Return the ACLs of a document that `acl export` or `acl list` wrote, or of a state file. Raises UsageError."""
     return [rule for entry in _entries(path, "acls") for rule in read_rules(entry)]
 
 
 def read_quotas(path: str) -> list[Quota]:
-    """The quotas of a document that `quota export` wrote, or of a state file. Raises UsageError."""
+    """Return the quotas of a document that `quota export` wrote, or of a state file. Raises UsageError."""
     return [Quota(*declared) for entry in _entries(path, "quotas") for declared in read_quota(entry)]
 
 

@@ -52,7 +52,7 @@ class ImportAclFile(NamedTuple):
     path: str
 
     def check(self) -> None:
-        """The file is read once, by `resolve`: it may be stdin."""
+        """Do nothing, because only `resolve` reads the file, which may be stdin."""
 
     def resolve(self, session: Session) -> Grant:
         """Raises UsageError for a file that cannot be read or holds no ACLs."""
@@ -70,7 +70,7 @@ class ImportQuotaFile(NamedTuple):
     path: str
 
     def check(self) -> None:
-        """The file is read once, by `resolve`: it may be stdin."""
+        """Do nothing, because only `resolve` reads the file, which may be stdin."""
 
     def resolve(self, session: Session) -> ImportQuotas:
         """Raises UsageError for a file that cannot be read."""
@@ -104,7 +104,7 @@ class ApplyFiles(NamedTuple):
         return self._replace(checks_drift=True, on_drift=OnDrift.KEEP, reverts=(), set_passwords=False)
 
     def check(self) -> None:
-        """The files are read once, by `resolve`: one may be stdin."""
+        """Do nothing, because only `resolve` reads the files, which may include stdin."""
         self.move_limits.check()
 
     def resolve(self, session: Session) -> ApplyState:

@@ -393,7 +393,8 @@ class Ownership:
         return claim if claim.tree.startswith(REPOSITORY) else claim._replace(dropped_by=self._group)
 
     def _with_first_claim(self, entry: Applied, own: list[Claim], others: list[Claim], item: Item) -> Applied:
-        """The first claim names the owner. An ACL's owners keep their order, so that a repetition stores nothing."""
+        """Return the entry with its owners. The first claim names the owner. An ACL's owners keep their order, so that
+        a repetition stores nothing."""
         claims = [*own, *others]
         if item.kind == "acls":
             earlier = [claim.owner for claim in self._claims.get(entry.name, ())]

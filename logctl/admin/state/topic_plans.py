@@ -86,7 +86,7 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
 
 
 def _without_moves(wanted: DeclaredTopic, where: str, part: KindPlan) -> DeclaredTopic:
-    """The declaration without settings of a reassignment, which older exports hold."""
+    """Return the declaration without settings of a reassignment, which older exports hold."""
     for name in OF_A_MOVE:
         if name in (wanted.configs or {}):
             part.warnings.append(

@@ -32,9 +32,10 @@ def gaps_of(
     other_racks: Racks = MappingProxyType({}),
     capacities: Mapping[int, int] = MappingProxyType({}),
 ) -> TopicGaps:
-    """`partitions`: the replicas of each partition of the topic. `racks`: the brokers to compare. `other_racks`: of
-    further brokers that hold replicas, such as stopped or excluded brokers. With unequal `capacities`, the replicas
-    beyond each broker's quota are compared, and a leader only with its followers."""
+    """Return how unevenly a topic's replicas and leaders are spread. `partitions`: the replicas of each partition of
+    the topic. `racks`: the brokers to compare. `other_racks`: of further brokers that hold replicas, such as stopped or
+    excluded brokers. With unequal `capacities`, the replicas beyond each broker's quota are compared, and a leader only
+    with its followers."""
     leaders = Counter([replicas[0] for replicas in partitions])
     count = Counter(chain.from_iterable(partitions))
     if capacities and (disks := Disks.of(racks, capacities)).brokers:

@@ -16,7 +16,8 @@ def fill_broker(layout: ReplicaLayout, broker: int, share: int) -> None:
 
 
 def _fill_topic(layout: ReplicaLayout, broker: int, topic: int) -> None:
-    """The broker's partitions have the topic's average size together: the smallest would leave the broker idle."""
+    """Give the broker its share of a topic's replicas. The broker's partitions have the topic's average size together:
+    the smallest would leave the broker idle."""
     count, indexes, sizes = layout.topic_count[topic], layout.topics[topic], layout.sizes
     quota = layout.quotas[topic].get(broker, 0)
     if max(count.values()) < 2 and not quota:
@@ -43,7 +44,8 @@ def _fill_topic(layout: ReplicaLayout, broker: int, topic: int) -> None:
 
 
 def _fill_total(layout: ReplicaLayout, broker: int, share: int) -> None:
-    """Each partition is chosen by the bytes that the broker still lacks per missing replica."""
+    """Give the broker its share of all replicas. Each partition is chosen by the bytes that the broker still lacks per
+    missing replica."""
     count, sizes = layout.count, layout.sizes
     total_bytes = sum(size * len(replicas) for size, replicas in zip(sizes, layout.replicas, strict=True))
     held_bytes = sum(size for size, replicas in zip(sizes, layout.replicas, strict=True) if broker in replicas)

@@ -77,7 +77,7 @@ class KeptBalance(NamedTuple):
     upper: Mapping[int, int]
 
     def leeway(self, source: int, destination: int) -> int:
-        """The load that may move between the brokers."""
+        """Return the load that may move between the brokers."""
         return max(0, min(self.load[source] - self.lower[source], self.upper[destination] - self.load[destination]))
 
 
@@ -145,7 +145,7 @@ class ReplicaLayout:
         return self.sizes
 
     def measure_by(self, measure: Measure | None, kept: KeptBalance | None = None) -> None:
-        """From now on `weights` and `load` are those of this measure."""
+        """Switch `weights` and `load` to this measure."""
         self.measure, self.kept, self.weights = measure, kept, self._weights_of(measure)
         self.load = self.load_of(self.replicas)
 
@@ -198,7 +198,8 @@ class ReplicaLayout:
         return sorted({self.topic_of[index] for index in changed})
 
     def topic_surplus(self, topic: int, source: int, destination: int) -> int:
-        """While this is positive, moving a replica leaves the topic at least as even as it is."""
+        """Return how many more replicas of the topic the source has than the destination. While this is positive,
+        moving a replica leaves the topic at least as even as it is."""
         count = self.topic_count[topic]
         return count.get(source, 0) - count.get(destination, 0)
 
@@ -211,19 +212,21 @@ class ReplicaLayout:
         return keeps_topic and self.has_room(index, destination) and self.may_move(index, source, destination)
 
     def rack_mates(self, broker: int, replicas: Iterable[int]) -> int:
-        """How many others of the replicas are in the broker's rack. A broker without a rack is alone."""
+        """Return how many others of the replicas are in the broker's rack. A broker without a rack is alone."""
         racks = self.racks
         rack = racks.get(broker)
         return 0 if rack is None else len([one for one in replicas if one != broker and racks.get(one) == rack])
 
     def racks_to_keep(self, before: Replicas, after: Replicas) -> set[str | None]:
-        """The racks that a partition leaves although a replica stays in an unknown rack, which any new rack may be."""
+        """Return the racks that a partition leaves although a replica stays in an unknown rack, which any new rack may
+        be."""
         if all(broker in self.racks for broker in after):
             return set()
         return {*map(self.racks.get, before)} - {None, *map(self.racks.get, after)}
 
     def may_move(self, index: int, source: int, destination: int) -> bool:
-        """Not to a broker that has the partition, nor to a rack in which it would have more company than now."""
+        """Return whether the destination lacks the partition, and its rack has no more other replicas than the
+        source's."""
         replicas = self.replicas[index]
         if source not in replicas or destination in replicas:
             return False

@@ -23,7 +23,8 @@ _ROUNDS_MAX: Final = 4
 
 
 def even_topic_leaders(layout: ReplicaLayout, accepted_gaps: Mapping[int, int]) -> None:
-    """`accepted_gaps`: the topics to level, each with the difference between brokers that may remain."""
+    """Spread the leaders of each topic evenly. `accepted_gaps`: the topics to level, each with the difference between
+    brokers that may remain."""
     total = Counter(replicas[0] for replicas in layout.replicas)
     for topic, gap in accepted_gaps.items():
         count = Counter([layout.replicas[index][0] for index in layout.topics[topic]])
@@ -116,7 +117,8 @@ class _Leaders:
                 self._shared[leader][follower][index] = None
 
     def hand_over(self, *, is_direct: bool) -> bool:
-        """From the busiest broker that can give, to the idlest that it reaches. False when there is no such pair."""
+        """Move leaders from the busiest broker that can give to the idlest broker that it reaches. Returns False when
+        there is no such pair."""
         count = self._count
         idlest = min(count, key=count.__getitem__)
         for source in sorted(count, key=count.__getitem__, reverse=True):
@@ -135,14 +137,15 @@ class _Leaders:
         return False
 
     def _due(self, giver: int, taker: int) -> int:
-        """How many leaders should change between the two brokers."""
+        """Return how many leaders should change between the two brokers."""
         count, gives, takes = self._count, self._shares[giver], self._shares[taker]
         excess, lack = gives.target + count[giver] - gives.upper, takes.lower - takes.target - count[taker]
         needs = [need for need in (excess, lack) if need > 0]
         return max(0, min(*needs, (count[giver] - count[taker]) // 2)) if needs else 0
 
     def _spare(self, giver: int, taker: int) -> int | None:
-        """A partition whose handover leaves its topic as even as it is, and the led traffic within the tolerance."""
+        """Return a partition whose handover leaves its topic as even as it is, and the led traffic within the
+        tolerance."""
         for index in reversed(self._shared[giver][taker]):
             of_topic = self._of_topic[self._layout.topic_of[index]]
             if of_topic[giver] > of_topic.get(taker, 0) and self._traffic.allows(index, giver, taker):
@@ -161,7 +164,7 @@ class _Leaders:
         return [source]
 
     def _best_path(self, source: int, fewest: int) -> list[int]:
-        """A shortest path to the idlest broker that is reached. No broker leads less than `fewest`."""
+        """Return a shortest path to the idlest broker that is reached. No broker leads less than `fewest`."""
         paths, reached = [[source]], {source}
         for path in paths:
             for follower in sorted(self._shared[path[-1]].keys() - reached - self._exhausted[path[-1]]):

@@ -32,7 +32,7 @@ class Leveller(ABC):
     def _apply(self, index: int, source: int, destination: int) -> None: ...
 
     def _destinations(self, source: int, brokers: Iterable[int]) -> Iterable[int]:
-        """The brokers that are worth trying for the partitions of `source`."""
+        """Return the brokers that are worth trying for the partitions of `source`."""
         return brokers
 
     def level(self, accepted_gap: int = 1) -> bool:
@@ -52,7 +52,8 @@ class Leveller(ABC):
                 has_moved = True
 
     def _chain(self, source: int, order: list[int], stuck: set[int]) -> tuple[_Transfer, ...]:
-        """Without a chain, every broker that was reached is added to `stuck`: none of them has a chain either."""
+        """Return a chain of transfers that takes load from the source. Without a chain, every broker that was reached
+        is added to `stuck`: none of them has a chain either."""
         chains: dict[int, tuple[_Transfer, ...]] = {source: ()}
         queue = [source]
         for giver in queue:

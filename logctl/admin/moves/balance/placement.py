@@ -97,8 +97,8 @@ class _Placer:
         return replicas
 
     def _crowded_position(self, replicas: Replicas) -> int | None:
-        """Of the replica with the most rack mates, if another rack has fewer. That depends only on the racks of the
-        replicas, and on which of their brokers take part."""
+        """Return the position of the replica with the most rack mates, if another rack has fewer. That depends only on
+        the racks of the replicas, and on which of their brokers take part."""
         layout, pattern = self._layout, tuple(map(self._placement_of.get, replicas))
         if pattern not in self._crowded:
             movable = [at for at in reversed(range(len(replicas))) if replicas[at] in layout.load]
@@ -108,7 +108,7 @@ class _Placer:
         return self._crowded[pattern]
 
     def _fewest_mates(self, replicas: Replicas) -> int:
-        """The least company that a further replica can have in its rack."""
+        """Return the least company that a further replica can have in its rack."""
         racks = self._layout.racks
         used = [racks.get(broker) for broker in replicas]
         taken = [racks[broker] for broker in replicas if broker in self._layout.load]
@@ -116,7 +116,8 @@ class _Placer:
         return min((0 if rack is None else used.count(rack) for rack in free), default=len(replicas))
 
     def _destination(self, index: int, replicas: Replicas) -> int:
-        """Where no broker of the right rack has room, the one with the most: the gate for disks then names it."""
+        """Return the broker for a further replica. Where no broker of the right rack has room, choose the broker with
+        the most room, which the gate for disks then names."""
         layout, partition = self._layout, self._layout.partitions[index]
         staying = tuple(broker for broker in replicas if broker not in self._leaving)
         racks, used = layout.racks, [*map(layout.racks.get, staying)]

@@ -75,7 +75,7 @@ class BalancedReplicas(NamedTuple):
 
 
 def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> BalancedReplicas:
-    """The moves that reach the goal, or come as near to it as sizes, racks and disks allow. Raises Declined."""
+    """Return the moves that reach the goal, or come as near to it as sizes, racks and disks allow. Raises Declined."""
     layout = ReplicaLayout(partitions, goal)
     if layout.has_unequal_disks and not goal.measures:
         limit_intake(layout)
@@ -171,7 +171,8 @@ def _balance_if_worthwhile(layout: ReplicaLayout, origin: list[Replicas]) -> int
 
 
 def _must_stay_even(layout: ReplicaLayout, topic: int, before: TopicGaps) -> bool:
-    """A partition that keeps one replica keeps its preferred leader, so there the leaders must have been even too."""
+    """Return whether the topic was even before the moves. A partition that keeps one replica keeps its preferred
+    leader, so there the leaders must have been even too."""
     return before.is_even if layout.partitions[layout.topics[topic][0]].factor == 1 else before.replicas <= 1
 
 
@@ -197,7 +198,7 @@ def _balance_brokers(layout: ReplicaLayout, origin: list[Replicas]) -> int:
 
 
 def _share_out_second(layout: ReplicaLayout, first: Shares, origin: list[Replicas]) -> tuple[int, bool]:
-    """A broker that misses the tolerance of the first measure gets no further from it."""
+    """Balance the second measure. A broker that misses the tolerance of the first measure gets no further from it."""
     lower = {broker: min(first[broker].lower, load) for broker, load in layout.load.items()}
     upper = {broker: max(first[broker].upper, load) for broker, load in layout.load.items()}
     layout.measure_by(layout.goal.then_by, KeptBalance(layout.weights, layout.load, lower, upper))
@@ -313,8 +314,8 @@ def _in_order(before: Replicas, after: Replicas) -> Replicas:
 
 
 def _least_bytes(layout: ReplicaLayout, shares: Shares, order: list[int]) -> int:
-    """What must reach the brokers with too little, or leave those with too much, whichever is more: each by itself,
-    with its cheapest partitions, and as if these could be divided."""
+    """Return the bytes that must reach the brokers with too little, or leave those with too much, whichever is more:
+    each by itself, with its cheapest partitions, and as if these could be divided."""
     before = layout.load_of(partition.replicas for partition in layout.partitions)
 
     def cheapest(broker: int, load: int, *, held: bool) -> int:

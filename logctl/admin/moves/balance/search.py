@@ -73,7 +73,8 @@ class _Search:
         return self._layout.sizes[index] * len(added(self._origin[index], replicas))
 
     def _options_of(self, index: int) -> list[tuple[int, Replicas]]:
-        """With their bytes, the cheapest first. None is spread less evenly over racks than the partition is now."""
+        """Return the partition's possible replicas with their bytes, the cheapest first. No option is spread less
+        evenly over racks than the partition is now."""
         layout, now = self._layout, self._layout.replicas[index]
 
         def crowding(replicas: Replicas) -> int:

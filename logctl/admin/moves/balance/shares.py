@@ -142,7 +142,7 @@ def shares_of(layout: ReplicaLayout) -> Shares:
     least, most = _rack_limits(layout, members)
 
     def loads(level: int) -> dict[str | None, int]:
-        """Of each rack, times the number of all brokers: so the plain average is a whole level."""
+        """Return the load of each rack, times the number of all brokers: so the plain average is a whole level."""
         scale = len(racks)
         return {
             rack: min(max(level * count, least[rack] * scale), most[rack] * scale) for rack, count in members.items()
@@ -184,7 +184,7 @@ def _shares_by_capacity(layout: ReplicaLayout) -> Shares:
 def _rack_limits(
     layout: ReplicaLayout, members: Mapping[str | None, int]
 ) -> tuple[Counter[str | None], Counter[str | None]]:
-    """What each rack must hold, and what it can: no move spreads a partition less evenly over racks. Replicas on
+    """Return the least and the most load of each rack: no move spreads a partition less evenly over racks. Replicas on
     stopped and excluded brokers take up their rack, but are no load."""
     placement_of = {broker: (rack, broker in layout.load) for broker, rack in layout.racks.items()}
     by_pattern: Counter[tuple[tuple[str | None, bool] | None, ...]] = Counter()

@@ -28,8 +28,8 @@ def even_topics(layout: ReplicaLayout, topics: Iterable[int], *, copies_more: bo
 
 
 def least_topic_bytes(layout: ReplicaLayout, topic: int) -> int:
-    """What any plan copies that spreads the topic as evenly as the layout does: the smallest partitions that must
-    leave the brokers with too many, or reach those with too few."""
+    """Return the bytes that any plan copies if it spreads the topic as evenly as the layout does: the smallest
+    partitions that must leave the brokers with too many, or reach those with too few."""
     partitions = sorted((layout.partitions[index] for index in layout.topics[topic]), key=lambda one: one.size_bytes)
     held: dict[int, list[int]] = {}
     for partition in partitions:
@@ -55,7 +55,8 @@ def _gap(layout: ReplicaLayout, topic: int, brokers: Sequence[int]) -> int:
 
 
 def _broker_groups(layout: ReplicaLayout, topic: int) -> Iterable[list[int]]:
-    """Each rack by itself if every partition has one replica in every rack; otherwise all brokers together."""
+    """Return the brokers of each rack by themselves if every partition has one replica in every rack; otherwise all
+    brokers together."""
     racks, members = layout.racks, layout.rack_members
     is_confined = None not in members and all(
         len(layout.replicas[index]) == len(members) and members.keys() == set(map(racks.get, layout.replicas[index]))

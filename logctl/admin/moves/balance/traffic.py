@@ -105,7 +105,8 @@ class _Traffic:
             yield chains
 
     def _promising(self, chains: list[_Chain]) -> Iterator[_Chain]:
-        """The cost at the last broker counts little, because the next handover can remove that cost."""
+        """Yield the chains that are worth extending. The cost at the last broker counts little, because the next
+        handover can remove that cost."""
         for is_even in (True, False):
             best: dict[tuple[int, int], tuple[int, _Chain]] = {}
             for chain in chains:

@@ -38,7 +38,7 @@ _Grouped = dict[int, tuple[list[int], dict[int, list[int]]]]
 
 
 def cheapest_first(layout: ReplicaLayout) -> list[int]:
-    """The partitions that may move, by the bytes that a unit of load costs; of equal ones the heaviest first.
+    """Return the partitions that may move, by the bytes that a unit of load costs; of equal ones the heaviest first.
     Those without load come last, and only as counterweights for a kept balance."""
     sizes, weights = layout.sizes, layout.weights
     movable = [index for index, one in enumerate(layout.partitions) if weights[index] and not one.pinned]
@@ -98,7 +98,7 @@ class _Round:
         return self._has_moved
 
     def _offered(self, source: int, destination: int) -> tuple[list[int], set[int]]:
-        """The partitions of `source` that may enter the rack of `destination`, and their topics."""
+        """Return the partitions of `source` that may enter the rack of `destination`, and their topics."""
         layout, racks = self._layout, self._layout.racks
         if (key := (source, racks[destination])) not in self._by_rack:
             held = [at for at in self._held[source] if keeps_racks(racks, layout.replicas[at], source, destination)]
@@ -170,7 +170,7 @@ class _Round:
     def _counterweights(
         self, kept: KeptBalance, heavy: int, light: list[int], source: int, destination: int
     ) -> list[int]:
-        """At most one partition of each topic."""
+        """Return the partitions that move back to keep the other balance, at most one of each topic."""
         layout, room = self._layout, self._layout.room[source]
         missing = kept.weights[heavy] - kept.leeway(source, destination)
         allowed = kept.weights[heavy] + kept.leeway(destination, source)
@@ -187,14 +187,14 @@ class _Round:
         return chosen
 
     def _spare(self, source: int, destination: int) -> list[int]:
-        """The partitions of `source` whose topics stay as even when one of them moves to `destination`."""
+        """Return the partitions of `source` whose topics stay as even when one of them moves to `destination`."""
         held, topics = self._offered(source, destination)
         given, taken, topic_of = self._topic_count[source], self._topic_count[destination], self._layout.topic_of
         topics = {topic for topic in topics if given[topic] > taken.get(topic, 0)}
         return [index for index in held if topic_of[index] in topics] if topics else []
 
     def _by_topic(self, broker: int) -> dict[int, list[int]]:
-        """The broker's partitions, the lightest first, with those that weigh nothing."""
+        """Return the broker's partitions, the lightest first, with those that weigh nothing."""
         layout = self._layout
         if not self._swappable:
             self._swappable = {broker: [] for broker in layout.brokers}
@@ -210,7 +210,7 @@ class _Round:
         return self._grouped[broker][1]
 
     def _pairs(self) -> Iterator[tuple[int, int]]:
-        """The fullest source first, and for each the emptiest destination."""
+        """Yield the pairs of brokers: the fullest source first, and for each the emptiest destination."""
         racks, shares = self._layout.goal.racks, self._shares
         for source in sorted(self._load, key=self._surplus, reverse=True):
             for destination in sorted(self._load, key=self._surplus):
@@ -284,7 +284,8 @@ class _Round:
     def _completed(
         self, chosen: list[int], heavier: list[int], left: int, leeway: int, fits: Callable[[int], bool]
     ) -> list[int]:
-        """With the smallest partition that covers what is `left`, and without those that it makes needless."""
+        """Return the chosen partitions with the smallest partition that covers what is `left`, and without those that
+        it makes needless."""
         weights = self._layout.weights
         covering = [index for index in heavier if weights[index] <= left + leeway]
         last = next(filter(fits, sorted(covering, key=self._layout.sizes.__getitem__)), None)

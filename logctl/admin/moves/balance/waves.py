@@ -78,7 +78,8 @@ def stages(
 
 
 def waves(stage: Wave, per_broker: int | None, at_once: int | None) -> list[Wave]:
-    """At most `at_once` partitions in a wave, of which a broker sends or takes at most `per_broker`."""
+    """Divide the moves into waves of at most `at_once` partitions, of which a broker sends or takes at most
+    `per_broker`."""
     found: dict[int, list[ReplicaMove]] = defaultdict(list)
     limits = defaultdict[int | None, float](lambda: per_broker or inf, {None: at_once or inf})  # None: the cluster
     busy: Counter[tuple[int, int | None]] = Counter()
@@ -104,7 +105,8 @@ class ThrottledTraffic(NamedTuple):
 
 
 def traffic(wave: Wave) -> list[ThrottledTraffic]:
-    """On a leader, what goes to followers that are in sync counts too."""
+    """Return the throttled traffic of each broker in the wave. On a leader, what goes to followers that are in sync
+    counts too."""
     copied, ingress = Counter[tuple[str, int]](), Counter[tuple[str, int]]()
     for move in wave:
         for broker in move.adding:
@@ -117,12 +119,12 @@ def traffic(wave: Wave) -> list[ThrottledTraffic]:
 
 
 def ingress_bytes_per_s(wave: Wave) -> int:
-    """The wave never ends with a throttle that is not above this."""
+    """Return the highest rate of new records on a broker. The wave ends only with a throttle above this rate."""
     return max((one.ingress_bytes_per_s for one in traffic(wave)), default=0)
 
 
 def busiest_bytes(wave: Wave) -> int:
-    """What the busiest broker has to send or take."""
+    """Return the bytes that the busiest broker has to send or take."""
     return max((one.copied_bytes for one in traffic(wave)), default=0)
 
 
