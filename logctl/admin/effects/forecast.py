@@ -117,7 +117,8 @@ class TopicForecast:
         if namesake and has_counts:  # the controller would refuse to validate an existing name
             defaults = {setting: value for setting, value in namesake.inherited.items() if value} | defaults
         elif not has_counts or POLICY not in defaults or self._is_complete:
-            if validated := self._reader.validated_defaults(name, partitions, factor):
+            validated = self._reader.validated_defaults(name, partitions, factor)
+            if validated:
                 defaults = validated | defaults | {PARTITIONS: validated[PARTITIONS], FACTOR: validated[FACTOR]}
         default_partitions, default_factor = (max(0, int(defaults.pop(count, 0))) for count in (PARTITIONS, FACTOR))
         topic = TopicState(name, partitions or default_partitions, factor or default_factor, replicas, {}, defaults)
