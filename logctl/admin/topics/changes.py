@@ -189,11 +189,11 @@ def _creation_effects(arguments: CreateTopicArguments, context: StepContext) -> 
         yield from topic_effects(transition)
 
 
-def _creation(arguments: CreateTopicArguments) -> TopicChange:
+def _created_topic(arguments: CreateTopicArguments) -> TopicChange:
     return TopicChange(created=arguments)
 
 
-@action("topic.create", _creation_effects, _creation, apis=("CreateTopics",), validates=True)
+@action("topic.create", _creation_effects, _created_topic, apis=("CreateTopics",), validates=True)
 def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outcomes:
     """Create the topic of a CreateTopic step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
@@ -285,11 +285,13 @@ def _deletion(topic: Topic) -> Step:
     return Step(delete.name, sentence, arguments, about=(Resource("topic", topic.name),))
 
 
-def _deletion(arguments: Mapping[str, Any]) -> TopicChange:
+def _deleted_topic(arguments: Mapping[str, Any]) -> TopicChange:
     return TopicChange(deleted=arguments["name"])
 
 
-@action("topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True), _deletion, apis=("DeleteTopics",))
+@action(
+    "topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True), _deleted_topic, apis=("DeleteTopics",)
+)
 def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
     """Delete the topic of a DeleteTopics step. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline
