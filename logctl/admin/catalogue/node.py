@@ -305,7 +305,7 @@ def stop(
     return StopRequest(nodes, blocking)
 
 
-@change(actions="restart.node service.restart settings.store", risk=Risk.DISRUPTIVE, example={"rolling": True})
+@change(actions="restart.node service.restart settings.store", risk=Risk.DESTRUCTIVE, example={"rolling": True})
 def restart(
     nodes: Annotated[
         tuple[str, ...], Argument("Ids of the nodes to restart, or names of their machines.", "NODE")
@@ -440,7 +440,7 @@ def secure(
 
 @change(
     actions="machine.install vote.add node-settings.edit program.replace",
-    risk=Risk.DISRUPTIVE,
+    risk=Risk.DESTRUCTIVE,
     example={"nodes": ["kafka-1"], "executable": "dist/logctl"},
 )
 def install(

@@ -272,7 +272,7 @@ def create(
 
 @change(
     actions="topic.add_partitions config.change replicas.move",
-    risk=Risk.DISRUPTIVE,
+    risk=Risk.DESTRUCTIVE,
     example={"topic": "orders", "partitions": 12, "config": {"retention.ms": "7d"}},
 )
 def alter(

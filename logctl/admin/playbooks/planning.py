@@ -66,6 +66,12 @@ TOLD: Final = "report"
 OVER: Final = "done"
 HOLDS: Final = "holds now"
 _PLACING_VERBS: Final = ("set-rf", "drain", "undrain", "decommission", "fill", "demote")
+_DELETING_ARGUMENTS: Final = {
+    "partition elect": (("unclean",), Risk.SAFE),
+    "topic alter": (("config", "delete_config"), Risk.DISRUPTIVE),
+    "node restart": (("settings", "unset"), Risk.DISRUPTIVE),
+}
+"""By command: the arguments that make the command destructive, and the command's risk without them."""
 
 
 class PlannedStep(NamedTuple):
@@ -441,14 +447,23 @@ def _read_by(step: PlaybookStep) -> list[Any]:
 
 
 def worst(steps: Sequence[PlaybookStep]) -> Risk:
-    """The most that these steps can cost, as the registry has it."""
+    """Return the most that these steps can cost, as the registry declares it."""
     found = [Risk.SAFE]
     for step in steps:
         if isinstance(step.kind, ChangeStep):
-            is_preferred_election = step.kind[:2] == ("partition", "elect") and not step.kind.arguments.get("unclean")
-            found.append(Risk.SAFE if is_preferred_election else find(step.kind.noun, step.kind.verb).risk)
+            found.append(_highest_risk(step.kind))
         elif isinstance(step.kind, RemoteStep):
             found.append(Risk.DISRUPTIVE)
         elif isinstance(step.kind, LoopStep):
             found.append(worst(step.kind.steps))
     return max(found)
+
+
+def _highest_risk(step: ChangeStep) -> Risk:
+    """Return the command's declared risk, or a lower risk if the step lacks the arguments that can delete records."""
+    change = find(step.noun, step.verb)
+    if change.name in _DELETING_ARGUMENTS:
+        names, risk_without = _DELETING_ARGUMENTS[change.name]
+        if not any(step.arguments.get(name) for name in names):
+            return risk_without
+    return change.risk

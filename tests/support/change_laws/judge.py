@@ -7,7 +7,7 @@ from typing import NamedTuple
 from support.change_laws.operator import Crash
 from support.change_laws.prediction import predict, resource_of, stated_facts
 
-from logctl.admin.changes.registry import find
+from logctl.admin.changes.registry import changes
 from logctl.admin.changes.risk import Risk
 
 _USAGE_ERROR, _PARTLY_DONE, _DECLINED = 2, 4, 5
@@ -154,10 +154,10 @@ def is_reversible(plan):
 
 def _require_declared_risk(line, plan):
     """A playbook confirms a step that it cannot plan yet with the declared risk. An undo is no step of a playbook."""
-    noun, verb, *_ = line.split()
-    if noun != "audit":
-        declared = find(noun, verb).risk
-        _require(Law.RISK, Risk[plan["risk"].upper()] <= declared, f"{plan['risk']}, but declared as {declared.name}")
+    if not line.startswith("audit "):
+        [declared] = (change.risk for change in changes() if f"{line} ".startswith(f"{change.name} "))
+        for step in plan["steps"]:
+            _require(Law.RISK, Risk[step["risk"].upper()] <= declared, f"{step['risk']}, but declared {declared.name}")
 
 
 def _needs_prompt(plan):
