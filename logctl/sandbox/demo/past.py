@@ -91,6 +91,7 @@ class DemoPast:
     def play(self, report: Callable[[str], None], stopped: threading.Event) -> None:
         """Play up to the present and start the workload, unless `stopped` is set. Raises LogctlError."""
         events, groups = self._schedule(now_ms()), self._groups.values()
+        reported_minutes = 0
         with ThreadPoolExecutor(len(groups)) as pool:
             for _ in range(_ROUNDS):
                 until_ms = now_ms()
@@ -103,7 +104,9 @@ class DemoPast:
                         return
                     while events and events[0][0] <= from_ms:
                         events.popleft()[1]()
-                    report(f"running the consumers of {(until_ms - from_ms) // _MINUTE_MS + 1} min ago")
+                    if (minutes := (until_ms - from_ms) // _MINUTE_MS + 1) != reported_minutes:
+                        report(f"running the consumers of {minutes} min ago")  # each report repaints the dashboard
+                        reported_minutes = minutes
                     self._clock.set(min(until_ms, from_ms + _STEP_MS))
                     for processed in [pool.submit(group.process, from_ms, self._clock.at_ms) for group in groups]:
                         processed.result()

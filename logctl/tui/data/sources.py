@@ -26,6 +26,7 @@ Kept = TypeVar("Kept")
 _MANY_PARTITIONS: Final = 1000
 _LARGE_TIMEOUT_FACTOR: Final = 3
 _CHANGES_KEPT: Final = 200
+_UNMEASURED_KEPT: Final = 30
 _PARTITIONS_KEPT: Final = 12
 
 
@@ -220,6 +221,9 @@ def _produce_rate(session: Session, visible: Sequence[str]) -> ReadItems:
     items = [{"name": topic, "records_per_s": round(rate, 2)} for topic, rate in found.by_topic.items()]
     leaders = [_leader_writes(broker, rates) for broker, rates in meter.by_leader(session.cluster).items()]
     facts = {"records_per_s": found.total, "partial": found.partial, "leaders": leaders}
+    if found.total is None:  # a rate needs a second read, but the overview can name some topics already
+        topics = {topic for topic, _ in session.cluster.leaders if not topic.startswith("_")}
+        facts["unmeasured_topics"] = sorted(topics)[:_UNMEASURED_KEPT]
     return ReadItems(items, facts=facts)
 
 

@@ -320,7 +320,11 @@ class Overview(ResourceView):
 
 @lru_cache(maxsize=1)
 def _busiest(rates: ReadItems, trend: Trend) -> Sequence[Item]:
-    topics = [topic for topic in rates.items if not (topic["name"].startswith("__") or is_service_state(topic["name"]))]
+    unmeasured = [{"name": name, "records_per_s": None} for name in rates.facts.get("unmeasured_topics", ())]
+    listed_topics = rates.items or unmeasured
+    topics = [
+        topic for topic in listed_topics if not (topic["name"].startswith("__") or is_service_state(topic["name"]))
+    ]
     busiest = nlargest(_ROWS_MAX, topics, key=lambda topic: trend.weights.get(topic["name"], 0))
     return [{**topic, "panel": "topic"} for topic in busiest]
 

@@ -274,6 +274,18 @@ def test_the_chart_has_a_gap_while_the_cluster_does_not_answer(store, clock):
     assert store.trend(TOPIC_WRITES).series().values == [70, 73, None, None, 0, 80]
 
 
+def test_topics_are_listed_before_their_rates_are_known(store):
+    first = ReadItems([], facts={"records_per_s": None, "unmeasured_topics": ["orders", "payments"]})
+    store.put(Reading(PRODUCE_RATE.name, first, store.now_s()))
+    view = Overview(store, "")
+    assert [(topic["name"], topic["records_per_s"]) for topic in view._topics()] == [
+        ("orders", None),
+        ("payments", None),
+    ]
+    put_rate(store, 7)
+    assert [(topic["name"], topic["records_per_s"]) for topic in view._topics()] == [("orders", 7)]
+
+
 def test_a_trend_starts_again_when_a_replay_goes_back(store, clock):
     for now_s, lag in ((1000, 5), (1005, 9), (990, 2)):
         store.put(Reading(LAG.name, ReadItems([{"name": "billing", "total_lag": lag}]), now_s))
