@@ -392,7 +392,10 @@ def _events(session: Session, arguments: RestoreArguments) -> RunningAction:
 
 
 def _restored_topic(arguments: RestoreArguments) -> TopicChange:
-    """Return the topic that the restore creates, with its final settings."""
+    """Return the topic that the restore creates, with its final settings. The undo of a saved deletion names only its
+    point, and gets these arguments when the undo is planned."""
+    if "topic" not in arguments:
+        return TopicChange()
     return TopicChange(created=arguments["topic"], keeps_existing=True)
 
 
