@@ -220,7 +220,7 @@ def _produce_rate(session: Session, visible: Sequence[str]) -> ReadItems:
     found = meter.look(session.cluster, session.deadline)
     items = [{"name": topic, "records_per_s": round(rate, 2)} for topic, rate in found.by_topic.items()]
     leaders = [_leader_writes(broker, rates) for broker, rates in meter.by_leader(session.cluster).items()]
-    facts = {"records_per_s": found.total, "partial": found.partial, "leaders": leaders}
+    facts: dict[str, object] = {"records_per_s": found.total, "partial": found.partial, "leaders": leaders}
     if found.total is None:  # a rate needs a second read, but the overview can name some topics already
         topics = {topic for topic, _ in session.cluster.leaders if not topic.startswith("_")}
         facts["unmeasured_topics"] = sorted(topics)[:_UNMEASURED_KEPT]

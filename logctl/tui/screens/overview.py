@@ -320,7 +320,9 @@ class Overview(ResourceView):
 
 @lru_cache(maxsize=1)
 def _busiest(rates: ReadItems, trend: Trend) -> Sequence[Item]:
-    unmeasured = [{"name": name, "records_per_s": None} for name in rates.facts.get("unmeasured_topics", ())]
+    unmeasured: list[Item] = [
+        {"name": name, "records_per_s": None} for name in rates.facts.get("unmeasured_topics", ())
+    ]
     listed_topics = rates.items or unmeasured
     topics = [
         topic for topic in listed_topics if not (topic["name"].startswith("__") or is_service_state(topic["name"]))
