@@ -19,7 +19,7 @@ a topic are set and removed in one request.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.changes.drift import ITERATIONS, Difference
@@ -58,6 +58,8 @@ from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+
+_PULL_FIRST: Final = "these files are older than the commit that was applied last; run `git pull` before you edit them"
 
 
 class ServiceOperations(NamedTuple):
@@ -236,7 +238,8 @@ class ApplyState(NamedTuple):
         ]
 
     def _merged(self, parts: list[KindPlan], snapshot: Snapshot) -> Plan:
-        _refuse([sentence for part in parts for sentence in part.refused])
+        is_outdated = self.last_applied is not None and bool(self.last_applied.commits.missing)
+        _refuse([sentence for part in parts for sentence in part.refused], _PULL_FIRST if is_outdated else "")
         parts = [self._with_checked_passwords(parts[0]), *parts[1:]]
         plans = [plan for part in parts for plan in part.given]
         if self.moves is not None:
@@ -270,8 +273,8 @@ class ApplyState(NamedTuple):
                 raise failure
 
 
-def _refuse(sentences: list[str]) -> None:
+def _refuse(sentences: list[str], hint: str = "") -> None:
     if len(sentences) == 1:
-        raise OperationFailed(sentences[0])
+        raise OperationFailed(sentences[0], hint)
     if sentences:
-        raise OperationFailed(f"{len(sentences)} declarations cannot be applied: {'; '.join(sentences)}")
+        raise OperationFailed(f"{len(sentences)} declarations cannot be applied: {'; '.join(sentences)}", hint)

@@ -62,6 +62,11 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
                 )
             if wanted.replication_factor is not None and not topic.replication_factor:
                 unverified.append(topic.name)
+            if declared.checks_drift and state.temporary.is_restoring(topic):
+                part.refused.append(
+                    f"{where}: topic {topic.name} cannot be checked, because its restore is unfinished; "
+                    "`logctl cluster health` shows how to finish the restore"
+                )
             _compare_topic(part, wanted, topic, snapshot, state)
     if unverified:
         part.unverified.append(

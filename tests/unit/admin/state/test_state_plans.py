@@ -19,10 +19,13 @@ from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import Subject
+from logctl.admin.state.commits import Commits
 from logctl.admin.state.export import topic_document
 from logctl.admin.state.files import declared_in
 from logctl.admin.state.plan import ApplyState
 from logctl.admin.state.removals import Removals
+from logctl.admin.state.three_way import LastApplied
+from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.users import users
 from logctl.client.admin.configs import Config
 from logctl.common.errors import OperationFailed, UsageError
@@ -142,6 +145,21 @@ def test_what_cannot_be_done_is_refused_whole_with_what_to_do() -> None:
         state(text).plan(seen(*LIVE))
     assert "s.yaml:3: topic a-1 has 3 partitions, and the file declares 1" in refused.value.message
     assert "s.yaml:4: topic a-2 has replication factor 1, not 3" in refused.value.message
+
+
+def test_a_refusal_from_an_outdated_checkout_advises_a_pull() -> None:
+    fewer = state("owner: a\ntopics: [{name: a-1, partitions: 1}]")
+    with pytest.raises(OperationFailed) as refused:
+        fewer._replace(last_applied=LastApplied(commits=Commits(missing="1a2b"))).plan(seen(*LIVE))
+    assert "git pull" in refused.value.hint
+
+
+def test_the_drift_check_fails_for_a_topic_whose_restore_is_unfinished() -> None:
+    apply = state("owner: a\ntopics: [{name: a-1}]")._replace(temporary=TemporarySettings())
+    apply.temporary.restoring = {"a-1"}
+    assert not apply.plan(seen(*LIVE)).steps
+    with pytest.raises(OperationFailed, match="topic a-1 cannot be checked"):
+        apply._replace(declared=apply.declared._replace(checks_drift=True)).plan(seen(*LIVE))
 
 
 def test_what_lies_in_two_scopes_is_refused() -> None:
