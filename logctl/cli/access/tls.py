@@ -48,7 +48,9 @@ def init_command(
         list[str] | None,
         typer.Option("--client", metavar="NAME", help="User name for one client's certificate. May be repeated."),
     ] = None,
-    days: Annotated[int, typer.Option(help="Days for which the certificates are valid.", min=1, max=3650)] = 365,
+    days: Annotated[
+        int, typer.Option(help="Days for which the certificates are valid; by default 365.", min=1, max=3650)
+    ] = 365,
     replace: Annotated[
         bool,
         typer.Option(
@@ -76,7 +78,8 @@ def init_command(
 
     place = (folder or local_nodes.data_home() / "tls").absolute()
     wanted = [*wanted_nodes(nodes or ()), *(WantedCertificate(name) for name in clients or ())]
-    if replace and not wanted:
+    only_renews = replace and not wanted
+    if only_renews:
         wanted = issued_in(place)
     made = make(place, wanted or [WantedCertificate(LOCAL_NAMES[0], LOCAL_NAMES)], days, replace=replace)
     for path in made:
@@ -85,6 +88,9 @@ def init_command(
         warn(warning)
     if not made:
         note(f"all certificates already exist in {place}; add --replace to renew them")
+    if only_renews and wanted:
+        note(f"the certificates are valid for {days} days; nodes that use these files reload them without a restart")
+        return
     slashed = place.as_posix()
     note(
         f"configure each node with ssl.keystore.location={slashed}/NAME.pem, ssl.truststore.location={slashed}/ca.pem; "
