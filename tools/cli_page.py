@@ -45,7 +45,7 @@ Data goes to stdout, messages go to stderr.
 | Exit code | Meaning |
 | --- | --- |
 | 0 | done, or nothing to do |
-| 1 | the cluster refused, the result was not confirmed, or stdout could not be written |
+| 1 | the cluster refused, the result could not be verified, a check failed, or stdout could not be written |
 | 2 | wrong options, context or file |
 | 3 | the plan has changes (with `--exit-code`) |
 | 4 | partly done; each failed item is listed |

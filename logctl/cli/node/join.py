@@ -21,7 +21,7 @@ NodeListeners = Annotated[
     typer.Option(
         "--listener",
         metavar="NAME://HOST:PORT",
-        help="A listener of the new node. Give the option twice: first for clients, then for other nodes. "
+        help="A listener of the new node. The first is for clients, and a second for other nodes. "
         "Default: ports 9092 and 19092; on loopback, free ports are chosen if these are in use.",
     ),
 ]
