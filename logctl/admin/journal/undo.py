@@ -126,7 +126,8 @@ class UndoPlan(NamedTuple):
 
     def _without_restores(self, claimed: Plan, snapshot: Snapshot) -> Plan:
         """Return the undo of another machine's plan, which leaves out the saved topics and names their restores. The
-        plan may be forged, so no store of its choice is read. Raises OperationFailed if only those topics are left."""
+        plan may be forged, so no store of its choice is read. If only those topics are left, raises OperationFailed,
+        or StalePlan for a topic that exists again."""
         saved = [step for step in self._sent_steps(claimed) if step.action == "topic.delete" and _saves(step)]
         topics = {Resource("topic", step.arguments["name"]) for step in saved}
         changes = tuple(change for change in claimed.changes if change.resource not in topics)
@@ -139,7 +140,8 @@ class UndoPlan(NamedTuple):
             raise
         if reasons and not undo.steps:
             message = f"plan {self.record.plan_id} cannot be undone: {'; '.join(reason for _, reason in reasons)}"
-            raise OperationFailed(message, hint)
+            exists_again = any(step.arguments["name"] in snapshot.topics for step, _ in reasons)
+            raise StalePlan(message, hint) if exists_again else OperationFailed(message, hint)
         left_out = ("; ".join(filter(None, (reason, self._saved_hint([step])))) for step, reason in reasons)
         if missing := [step for step in saved if step.arguments["name"] not in snapshot.topics]:
             names = with_noun("topic", [step.arguments["name"] for step in missing])
