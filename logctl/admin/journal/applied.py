@@ -61,9 +61,12 @@ class Applied(NamedTuple):
     """By owner, the further fields of the claim."""
     unmerged: Mapping[str, str | None] = {}
     """The fields that files outside the default branch have changed, with their earlier declared values.
-    `state/unmerged.py` explains this field and the next two."""
+    `state/unmerged.py` explains this field and the next three."""
     unmerged_by: str = ""
     unmerged_versions: Sequence[str] = ()
+    unmerged_branch: str = ""
+    topic_id: str = ""
+    """The id that the topic had when an apply last left the topic without drift."""
     has_all_fields: bool = False
     """`values` has had every setting since the first apply, which release 0.7.0 did not ensure."""
 
@@ -101,7 +104,7 @@ _SHAPE: Final = object_of(
     unmerged_versions=list_of(prose),
     owner=text,
     other_owners=mapping_of(text, prose),
-    **dict.fromkeys(("file", "description", "source", "at"), prose),
+    **dict.fromkeys(("file", "description", "source", "at", "unmerged_branch", "topic_id"), prose),
 )
 
 

@@ -5,10 +5,12 @@ Theory of operation
 An apply whose files differ from the repository's default branch marks each field whose declaration it changes, with the
 value that was declared before. Existence is such a field, and a removed resource keeps its record for the mark.
 
-An apply whose files are not known to differ takes a marked value for drift, unless the same operator made the mark, or
-the default branch has since had the files that made the mark. Agreement or a revert clears the mark. Marks also bind an
-apply from a colleague's edited working copy, for the fields that the colleague has not changed. Any other apply whose
-files differ ignores all marks, so a job that deploys another branch or rendered files sees only edits.
+Another apply takes a marked value for drift, unless its own files have changed that field too, or the default branch
+has since had the files that made the mark. Agreement or a revert clears the mark.
+
+A mark does not bind the applies that continue its work. Those come from the same branch, and either from the same
+operator, or from committed files that differ from the default branch, as in a job that deploys another branch or
+rendered files. Where a branch is unknown, as with a detached HEAD, every branch counts as the same.
 
 Files outside the repository that declares their resources count as an edited working copy (`owners.py`). Where git has
 no default branch, or cannot relate a detached HEAD to that branch, the files are not known to differ.
@@ -50,7 +52,9 @@ class Checkout(NamedTuple):
     """If the files differ: the ids of the default branch's commit, and of the contents that differ."""
     was_merged: Callable[[tuple[str, ...]], bool] = lambda versions: False
     is_edited: bool = False
-    """Files that git tracks differ from the checkout's own commit."""
+    """The working copy has changes of its own: uncommitted edits, or unpushed commits on the default branch."""
+    branch: str = ""
+    """A digest of the name of the branch that is checked out; '' if there is none."""
 
     @property
     def differs(self) -> bool:
@@ -58,8 +62,11 @@ class Checkout(NamedTuple):
 
     def binding_marks(self, entry: Applied | None) -> Values:
         """Return the marks that make a value drift for this command."""
-        is_other_deployment = self.differs and not self.is_edited
-        if entry is None or not entry.unmerged or is_other_deployment or entry.unmerged_by == self.operator:
+        if entry is None or not entry.unmerged:
+            return {}
+        is_other_branch = bool(self.branch and entry.unmerged_branch) and self.branch != entry.unmerged_branch
+        is_deployment = self.differs and not self.is_edited
+        if not is_other_branch and (is_deployment or entry.unmerged_by == self.operator):
             return {}
         return {} if self.was_merged(tuple(entry.unmerged_versions)) else entry.unmerged
 
@@ -87,7 +94,7 @@ class Checkout(NamedTuple):
         return self._signed(entry)._replace(declared=[], unmerged={EXISTENCE: SET}, unconfirmed={EXISTENCE: SET})
 
     def _signed(self, entry: Applied) -> Applied:
-        return entry._replace(unmerged_by=self.operator, unmerged_versions=self.versions)
+        return entry._replace(unmerged_by=self.operator, unmerged_versions=self.versions, unmerged_branch=self.branch)
 
 
 def is_unmerged_removal(entry: Applied) -> bool:
@@ -100,9 +107,9 @@ def _declared_values(entry: Applied) -> Values:
 
 
 def _with_marks(entry: Applied, marks: Values) -> Applied:
-    return (
-        entry._replace(unmerged=marks) if marks else entry._replace(unmerged={}, unmerged_by="", unmerged_versions=())
-    )
+    if marks:
+        return entry._replace(unmerged=marks)
+    return entry._replace(unmerged={}, unmerged_by="", unmerged_versions=(), unmerged_branch="")
 
 
 def read_checkout(locations: FileLocations, *, is_outside: bool = False) -> Checkout:
@@ -116,8 +123,20 @@ def read_checkout(locations: FileLocations, *, is_outside: bool = False) -> Chec
         if commit := _default_commit(folder):
             branches[folder] = commit
             versions = versions or _differing_versions(folder, commit, locations)
-    changes = (git_output(folder, "diff", "--name-only", "HEAD", "--", ".") for folder in branches)
-    return Checkout(_operator(), versions, cache(partial(_was_merged, branches)), bool(versions) and any(changes))
+    is_edited = bool(versions) and any(_has_own_changes(folder, commit) for folder, commit in branches.items())
+    name = next(map(_branch_name, branches), "")
+    return Checkout(_operator(), versions, cache(partial(_was_merged, branches)), is_edited, name and digest([name]))
+
+
+def _branch_name(folder: Path) -> str:
+    return (git_output(folder, "symbolic-ref", "-q", "--short", "HEAD") or "").strip()
+
+
+def _has_own_changes(folder: Path, default_commit: str) -> bool:
+    if git_output(folder, "diff", "--name-only", "HEAD", "--", "."):
+        return True
+    is_on_default_branch = f"refs/remotes/origin/{_branch_name(folder)}" in _DEFAULT_BRANCHES
+    return is_on_default_branch and not is_ancestor(folder, "HEAD", default_commit)
 
 
 def _operator() -> str:

@@ -75,6 +75,30 @@ def test_the_author_or_a_revert_ends_a_hotfix(site, hotfix, operator, options):
     assert not any(entry.unmerged for entry in site.entries.values())
 
 
+@pytest.mark.parametrize("hotfix", HOTFIXES.values(), ids=HOTFIXES)
+@pytest.mark.parametrize("operator", ["ada", "bo"])
+def test_a_hotfix_is_drift_for_an_apply_from_another_branch(site, hotfix, operator):
+    site.git("checkout", "-qb", "hotfix")
+    site.edit(hotfix)
+    site.git("commit", "-qam", "hotfix")
+    site.run("ada")
+    before = dict(site.topics), set(site.readers)
+    site.git("checkout", "-qb", "feature", "origin/main")
+    site.edit({**MAIN, "topics": {"a": SHORT, "new": {}}})
+    site.git("commit", "-qam", "feature")
+    assert len(site.run(operator).state_files.drift) == 1
+    assert (site.topics, site.readers) == (before[0] | {"new": {}}, before[1])
+
+
+def test_a_hotfix_is_drift_for_a_colleagues_unpushed_commit(site):
+    site.git("checkout", "-qB", "main")
+    site.run("ada", HOTFIXES["setting"])
+    site.edit({**MAIN, "topics": {"a": SHORT, "new": {}}})
+    site.git("commit", "-qam", "not pushed")
+    site.run("bo")
+    assert site.topics == {"a": LONG, "new": {}}
+
+
 def test_a_topic_that_a_branch_has_only_adopted_is_not_pruned(site):
     site.topics["b"] = dict(LONG)
     site.run("ada", HOTFIXES["creation"])
