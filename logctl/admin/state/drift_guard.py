@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.plan_files import state_file_owners
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.applied import APPLIED, applied_from, applied_name, newest_entries
+from logctl.admin.journal.applied import APPLIED, Applied, applied_from, applied_name, newest_entries
 from logctl.admin.journal.declarations import identified_cluster
 from logctl.admin.journal.journal import entry_time
 from logctl.admin.journal.sharing_mark import is_shared
@@ -25,8 +25,10 @@ from logctl.admin.state.remarks import refused_if_outdated
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.team.field_values import SET, changed_values
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
 from logctl.tier.names import TOPIC_SWITCH
+from logctl.wire.primitives import uuid_text
 
 _RETENTION: Final = ("retention.ms", "retention.bytes", "cleanup.policy", TOPIC_SWITCH)
 
@@ -161,6 +163,7 @@ def _store(plan: Plan, session: Session, *, has_succeeded: bool) -> None:
         entries = [applied_from(entry)._replace(at=entry_time()) for entry in files.applied]
         if has_succeeded:
             entries = [entry._replace(unconfirmed={}) for entry in entries if entry.unconfirmed or not plan.steps]
+            entries = [_with_topic_id(entry, cluster) for entry in entries]
             store_earlier_adoptions(plan, session)
         if entries:
             APPLIED.add(cluster, entries)
@@ -173,6 +176,14 @@ def _store(plan: Plan, session: Session, *, has_succeeded: bool) -> None:
             f"the applied values were not stored, so the next apply may take edits for drift: {reason}"
         )
     session.deadline.extend(time.monotonic() - began_s)
+
+
+def _with_topic_id(entry: Applied, cluster: Cluster) -> Applied:
+    """Return the record of a topic that the apply has created, with the topic's id."""
+    kind, _, name = entry.name.partition("/")
+    if kind == "topic" and not entry.topic_id and any(topic_id := cluster.topic_ids.get(name, b"")):
+        return entry._replace(topic_id=uuid_text(topic_id))
+    return entry
 
 
 STATE_FILES_KIND: Final = ResourceKind(

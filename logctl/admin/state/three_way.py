@@ -17,8 +17,8 @@ What an operator has applied from files outside the default branch is drift too 
 Where two owners declare a resource, the newcomer's first apply is an edit. From then on, each difference is drift for
 the owner that did not apply last. Keeping that drift records the declared value, so the difference stays drift.
 
-A topic was deleted and created again if it has fewer partitions than were applied, or if the journal has its deletion
-after the last apply. Its records are not lost if a restore has created the topic.
+A topic was deleted and created again if it has another id or fewer partitions than were applied, or if the journal has
+its deletion after the last apply. Its records are not lost if a restore has created the topic.
 """
 
 from __future__ import annotations
@@ -135,6 +135,8 @@ class Comparison:
             deletion = self._authors.of_deletion(resource)
             if deletion and deletion.at > entry.at:
                 return True, deletion
+        if has_reverts and entry.topic_id and compared.topic_id not in ("", entry.topic_id):
+            return True, None
         if "partitions" not in drift or applied_name(resource) in self._last.rivals:
             return False, None  # with rivals, the recorded count may never have been applied
         has_fewer_partitions = _partition_count(compared.present) < _partition_count(entry.values)
@@ -266,6 +268,8 @@ class Comparison:
                     for field in drift
                     if (compared.resource, field) in kept or self._stays(compared, drift[field])
                 ]
+                if not (staying and old.topic_id):
+                    new = new._replace(topic_id=compared.topic_id)
                 yield self._last.checkout.marked(old, new, staying)
 
     def _values_after(
