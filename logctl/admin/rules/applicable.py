@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
 from logctl.admin.contexts import contexts
 from logctl.admin.contexts.session import Session
@@ -13,6 +15,8 @@ from logctl.client.connection.client import parse_addresses
 from logctl.client.connection.link import Address
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.common.system.folders import NoHome, state_home
+
+RULES_VARIABLE: Final = "LOGCTL_RULES"
 
 
 def has_rules_topic(session: Session) -> bool:
@@ -41,7 +45,15 @@ def drop_rules_copy(cluster_id: str | None) -> None:
         rules_copy(cluster_id).unlink()
 
 
-def ruling_contexts(session: Session, cluster_id: str | None) -> list[contexts.Context]:
+def rules_files(session: Session, cluster_id: str | None) -> dict[str, str]:
+    """Return the paths of the rules files that apply, by the context or variable that names each file."""
+    files = {f"context {context.name}": context.rules_path for context in _ruling_contexts(session, cluster_id)}
+    if RULES_VARIABLE in os.environ and not session.target.is_temporary:
+        files[RULES_VARIABLE] = os.environ[RULES_VARIABLE]
+    return files
+
+
+def _ruling_contexts(session: Session, cluster_id: str | None) -> list[contexts.Context]:
     """Return the session's context if it has rules. For a session without a context, as with -b, return the saved
     contexts with rules for the same cluster. Raises UsageError for a broken contexts file that names rules."""
     if (context := session.connection_settings.context) is not None:

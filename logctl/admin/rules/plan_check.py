@@ -10,7 +10,7 @@ from logctl.admin.changes.guard import RulesCheck, broken_rules_text
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import JOURNAL_TOPIC, RULES_TOPIC, team_topics
-from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, ruling_contexts
+from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, rules_files
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
@@ -24,13 +24,13 @@ Judge = Callable[["SiteRules"], Iterable[str]]
 def rules_check(session: Session, plan: Plan, judge: Judge) -> RulesCheck:
     """Check the plan against the rules as they are now, and warn of overridden rules."""
     broken: list[str] = []
-    for context in ruling_contexts(session, plan.cluster_id):
+    for source, path in rules_files(session, plan.cluster_id).items():
         from logctl.admin.rules.rules_file import read_rules
 
         try:
-            rules = read_rules(context.rules_path)
+            rules = read_rules(path)
         except UsageError as error:
-            message = f"the rules of context {context.name} cannot be used: {error.message}"
+            message = f"the rules of {source} cannot be used: {error.message}"
             return RulesCheck(fault=UsageError(message, error.hint))
         broken += judge(rules)
     if plan.services and not session.cluster.cluster_id:

@@ -207,14 +207,14 @@ def _existing(session: Session, topic: str, mode: Mode, load: Load, yes: bool) -
 @contextmanager
 def _made(session: Session, partitions: int, replication_factor: int | None, keep: bool) -> Iterator[str]:
     """A topic that is made here and deleted at the end."""
-    from logctl.admin.rules.applicable import has_rules_topic, ruling_contexts
+    from logctl.admin.rules.applicable import has_rules_topic, rules_files
     from logctl.admin.topics.changes import CreateTopic, DeleteTopics
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
 
     name = f"logctl-perf-{os.urandom(4).hex()}"
     flags = ChangeFlags(yes=True, confirmed=name)
-    if not keep and (has_rules_topic(session) or ruling_contexts(session, session.cluster.cluster_id)):
+    if not keep and (has_rules_topic(session) or rules_files(session, session.cluster.cluster_id)):
         session = session.overriding("the temporary topic of `logctl record perf`")
     settings = session.connection_settings._replace(named_store=None)  # generated records need no backup
     if settings.context is not None:

@@ -128,6 +128,27 @@ def test_a_topic_that_was_deleted_and_created_again_is_not_offered_for_adoption(
     assert "created again" not in result.out + result.err
 
 
+def test_a_topic_that_other_tools_deleted_and_created_again_is_recognised_by_its_id(node, job, tmp_path):
+    (path := tmp_path / "twice.yaml").write_text("owner: twice\ntopics: [{name: twice, configs: {retention.ms: 1d}}]")
+    words = "state", "apply", path, "--on-drift", "keep", "-y"
+    job(*words)
+    client = admin.AdminClient({"bootstrap.servers": node.address})
+    client.delete_topics(["twice"])["twice"].result(30)
+    client.create_topics([admin.NewTopic("twice", 1)])["twice"].result(30)
+    for _ in range(2):
+        result = job(*words)
+        assert "topic twice was deleted and created again" in " ".join((result.out + result.err).split())
+
+
+def test_a_job_obeys_the_rules_that_a_variable_names(job, tmp_path):
+    job("topic", "create", "guarded")
+    (rules := tmp_path / "rules.yaml").write_text("protected: [{topics: [guarded]}]")
+    job.env["LOGCTL_RULES"] = str(rules)
+    assert "protected" in job("topic", "delete", "guarded", "-y", code=5).err
+    job.env["LOGCTL_RULES"] = ""
+    assert "LOGCTL_RULES" in job("topic", "delete", "guarded", "-y", code=5).err
+
+
 def test_an_outdated_clone_lowers_no_retention_unasked(job, tmp_path):
     (tmp_path / "clone").mkdir()
     clone = Repository(tmp_path / "clone")

@@ -161,7 +161,7 @@ class Repository:
             condition = step.get("if", "")
             if ("event_name" in condition and f"'{event}'" not in condition) or not (has_passed or "!" in condition):
                 continue
-            env = {name: values[name] for name in JOB["env"] | step.get("env", {})}
+            env = {name: values.get(name, text) for name, text in (JOB["env"] | step.get("env", {})).items()}
             env |= {"PATH": path, "HOME": str(home), "RUNNER_TEMP": str(home)}
             done = subprocess.run(["bash", "-ec", step["run"]], cwd=work, env=env, check=False)
             has_passed &= done.returncode == 0
