@@ -290,7 +290,7 @@ class _Run:
             self._raise_failures()
             yield from check_aims(self._plan, self._session)
             if self._unmet:
-                raise PartialFailure(f"the change is incomplete: {self._plan.title}", self._unmet)
+                raise PartialFailure(f"the change '{self._plan.title}' has run, but is incomplete", self._unmet)
             if self._halt is not None:
                 yield Unwritten(self._halt)
         except HandedOver:

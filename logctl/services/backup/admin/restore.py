@@ -107,6 +107,11 @@ class RestoreRequest(NamedTuple):
             restored = (rule for operation in access if isinstance(operation, Grant) for rule in operation.rules)
             session.deadline.renew()
             warnings += reader_warnings(session, names[0], new_name, restored)
+        if any(isinstance(operation, Grant) for operation in access):
+            warnings.append(
+                "--acls also brings back the ACLs that were revoked after the backup; check `logctl acl list`, or "
+                "leave out --acls if state files declare your ACLs"
+            )
         ready = map(ReadyPlan, (Plan(title, warnings=tuple(warnings)), schemas, *plans))
         combined = CombinedOperation(title, (*ready, *access))
         session.deadline.renew()

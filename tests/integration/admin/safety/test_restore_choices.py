@@ -216,4 +216,4 @@ def test_a_backup_is_silent_after_the_undo_of_an_empty_topics_deletion(logctl, s
     logctl(f"topic create {name} --partitions 2")
     logctl(f"topic delete {name} -y -C saving")
     logctl("audit undo last -y -C saving")
-    assert "remaining" not in logctl(f"backup create -C saving --topic {name} -o json").json
+    assert "remaining" not in logctl(f"backup create -C saving --topic {name} --no-schemas -o json").json
