@@ -135,7 +135,9 @@ def _trim_consequence(
         advice = (
             "the trim also deletes records which `mirror resume` has kept, and which the source never had, so first "
             f"save the output of `logctl record consume {copy} --offsets {offsets} --isolation read_committed -o json`"
-            f"; {advice}; then give the saved output to `logctl record produce {copy} --json`"
+            f"; {advice}; if a connector's new snapshot or a recomputed table has filled the topic, the new records "
+            "already hold those changes, and loading the saved output would count them twice; in any other topic, "
+            f"give the saved output to `logctl record produce {copy} --json`"
         )
         if any(span.records < span.end - span.first for span in kept.values()):
             advice += "; the output also holds copied records, so remove those first"
