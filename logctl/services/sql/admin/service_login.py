@@ -20,6 +20,7 @@ from logctl.local import start_options
 from logctl.local.secured_folder import login_properties
 from logctl.security.first_users import from_properties
 from logctl.security.secrets import Secret
+from logctl.services.mirror.model.names import TOPIC_PREFIX as MIRROR_TOPIC_PREFIX
 from logctl.services.sql.admin.definitions.plans import PlannedStatement, sequence_of
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.queries.rights import (
@@ -45,6 +46,7 @@ _OWN_RULES: Final = (
     *(service_rule(operation, "topic", STATUS_TOPIC) for operation in ("read", "write", "describe-configs", "create")),
     *(service_rule(operation, "group", ELECTION_GROUP, "prefixed") for operation in ("read", "delete")),
     service_rule("write", "transactional-id", query_group(""), "prefixed"),
+    service_rule("read", "topic", MIRROR_TOPIC_PREFIX, "prefixed"),  # a query waits while a mirror brings its results
 )
 """What the service needs without any query."""
 _CHANGELOG_RULES: Final = tuple(

@@ -13,7 +13,7 @@ from logctl.services.sql.model.status import CHANGELOG_PREFIX
 SERVICE_USER: Final = "logctl-sql"
 """`logctl up --secure` creates this user. On any cluster that knows it, plans maintain its rights."""
 SERVICE_PRINCIPAL: Final = f"User:{SERVICE_USER}"
-_OWN_TOPICS: Final = ("topic _logctl_sql_", f"topic {CHANGELOG_PREFIX}")
+_OWN_TOPICS: Final = ("topic _logctl_sql_", "topic __mirror.", f"topic {CHANGELOG_PREFIX}")
 _WRITES_DEFINITIONS: Final = Filter(
     resources=(("topic", "_logctl_sql_definitions"),),
     pattern_type="match",
