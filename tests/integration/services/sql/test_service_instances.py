@@ -155,12 +155,13 @@ def test_up_starts_the_service_with_its_state_in_the_data_folder_and_its_own_log
         logctl("up", "--detach", "--with", "sql", *PATIENT)
         assert states() == {"sql": "running"}
         assert list((tmp_path / "data/sql").glob("*/1/instance"))
-        assert rights() == {("read", "in"), ("write", "EARLY")}
+        first_rights = {("read", "__mirror."), ("read", "in"), ("write", "EARLY")}
+        assert rights() == first_rights
 
         logctl("query", "apply", "CREATE STREAM late AS SELECT * FROM s", *PATIENT)
         logctl("acl", "revoke", "--principal", "User:logctl-sql", "--topic", "LATE", "-y")
         logctl("up", "--detach", *PATIENT)
-        assert rights() == {("read", "in"), ("write", "EARLY")}  # a definition alone gives no right
+        assert rights() == first_rights  # a definition alone gives no right
         assert run_command("record", "produce", "in", stdin=b'{"n": 1}').code == 0
         wait_until(lambda: query_states() == {"EARLY": "running", "LATE": "waiting"}, "the states", PATIENCE_S)
         wait_until(lambda: logctl("record", "consume", "EARLY").out.strip() == '{"N":1}', "the result", PATIENCE_S)
