@@ -15,6 +15,8 @@ from logctl.admin.partitions.unread import UnreadCount
 from logctl.common.errors import AccessDenied, LogctlError
 
 _GROUPS_SHOWN: Final = 5
+_FETCHED_TOPICS_MAX: Final = 10
+"""In a preview of more topics, transaction markers count as unread records, which saves the fetches."""
 
 
 class Unread(NamedTuple):
@@ -94,7 +96,8 @@ class GroupPositions:
 
     @cached_property
     def _found(self) -> FoundReaders:
-        return topic_readers(self._session.cluster, self._topics, self._session.deadline)
+        are_few = len(self._topics) <= _FETCHED_TOPICS_MAX
+        return topic_readers(self._session.cluster, self._topics, self._session.deadline, without_markers=are_few)
 
 
 def groups_text(names: Collection[str]) -> str:

@@ -3,6 +3,7 @@
 import pytest
 from confluent_kafka import Producer
 from support.clients.librdkafka import SILENCE
+from support.waiting import wait_until
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 
@@ -31,3 +32,10 @@ def test_records_of_an_open_transaction_are_no_lag_yet(logctl):
     finally:
         producer.abort_transaction(30)
         producer.close()
+
+
+def test_a_trim_counts_no_marker_as_unread(logctl):
+    assert logctl.run(f"record produce {logctl.topic} --partition 0 --transactional-id once", stdin=b"a\nb\n").code == 0
+    wait_until(lambda: logctl("record offsets @:0 -o json").json["partitions"][0]["latest"] == 3, "the marker")
+    logctl("group reset @ --topic @:0 --to-offset 2 -y")
+    assert logctl.consequences("topic trim @:0 --to-latest")["records-deleted"]["fields"]["unread"] == {}
