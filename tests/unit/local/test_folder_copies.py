@@ -94,3 +94,10 @@ def test_the_journal_keeps_the_plans_of_such_a_copy_apart_also_after_its_new_id(
     assert as_copy(old_copy) is None
     as_copy(old_copy, gets_new_ports=True).separate()
     assert records_of(records, target, lambda: None) == records[:2]
+
+
+def test_a_copy_that_was_never_started_is_not_the_original_of_a_moved_folder(live):
+    note_location(live)
+    known_folders.remember(shutil.copytree(live, live.with_name("backup")))
+    moved = live.rename(live.with_name("moved"))
+    assert as_copy(moved) is None

@@ -4,6 +4,7 @@ import pytest
 
 from logctl.admin.groups.commit_times import GroupActivity
 from logctl.admin.playbooks.catalogue import open_playbook
+from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.run_lock import needs_lock
 from logctl.admin.topics.topic_use import doubt_since, topic_use
 
@@ -34,6 +35,24 @@ def test_an_emergency_needs_no_lock(name):
 )
 def test_restarts_and_moves_need_the_lock(name):
     assert needs_lock(open_playbook(name).steps)
+
+
+@pytest.mark.parametrize(
+    "place",
+    [
+        "STEP",
+        "{pause: 1s, undo: [STEP]}",
+        "{for_each: [a], steps: [STEP]}",
+        "{for_each: [a], steps: [{pause: 1s, undo: [STEP]}]}",
+    ],
+)
+@pytest.mark.parametrize(
+    ("step", "is_needed"),
+    [("{change: node restart, with: {rolling: true}}", True), ("{change: topic create, with: {topics: [t]}}", False)],
+)
+def test_a_restart_needs_the_lock_also_in_a_loop_or_an_undo(place, step, is_needed):
+    text = f"name: trial\ndescription: A trial.\nsteps: [{place.replace('STEP', step)}]"
+    assert needs_lock(read_playbook(text, "trial.yaml").steps) == is_needed
 
 
 @pytest.mark.parametrize(
