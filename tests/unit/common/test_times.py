@@ -1,0 +1,28 @@
+"""A time of day means its latest occurrence, in its zone."""
+
+from datetime import datetime
+
+import pytest
+
+from logctl.common.times import parse_time_ms
+
+
+def utc_ms(text):
+    return round(datetime.fromisoformat(f"{text}+00:00").timestamp() * 1000)
+
+
+@pytest.mark.parametrize(
+    ("text", "meant"),
+    [
+        ("12:00", "2026-03-02T12:00"),
+        ("12:00:07Z", "2026-03-02T12:00:07"),
+        ("12:00+05:45", "2026-03-02T06:15"),
+        ("12:00-03:00", "2026-03-02T15:00"),
+        ("12:00-03:30", "2026-03-02T15:30"),
+        ("12:00-0030", "2026-03-02T12:30"),
+        ("12:00-09:30", "2026-03-01T21:30"),
+        ("01:00+05:30", "2026-03-01T19:30"),
+    ],
+)
+def test_a_time_of_day_is_its_latest_occurrence_in_its_zone(text, meant):
+    assert parse_time_ms(text, present_ms=utc_ms("2026-03-02T18:00")) == utc_ms(meant)
