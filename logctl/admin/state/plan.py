@@ -57,7 +57,7 @@ from logctl.admin.state.topic_plans import declared_topics, plan_topics
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 
 _PULL_FIRST: Final = "these files are older than the commit that was applied last; run `git pull` before you edit them"
 
@@ -173,9 +173,24 @@ class ApplyState(NamedTuple):
                 *files.consequences,
             ),
         )
+        files = files._replace(unprompted_refusal=self._super_user_refusal(plan, snapshot) or files.unprompted_refusal)
         if plan.steps and last.commits.missing:
             files = of_outdated_checkout(files, last)
         return plan._replace(state_files=files, warnings=(*plan.warnings, *unused_reverts(drift, self.reverts)))
+
+    def _super_user_refusal(self, plan: Plan, snapshot: Snapshot) -> Declined | None:
+        """Return the refusal for a --prune without a prompt that deletes a super user, whom no revert brings back."""
+        if self.declared.removals.deletes:
+            return None
+        super_users = (snapshot.states.get(users.LOGIN_SETTINGS) or {}).get("super_users", ())
+        for resource, _, after in plan.changes:
+            if resource.kind == "user" and after is None and f"User:{resource.name}" in super_users:
+                return Declined(
+                    f"nothing was changed, because --prune would delete the super user {resource.name}",
+                    f"to keep the user, add `unmanaged: {{users: [{resource.name}]}}` to the file; otherwise run "
+                    f"`logctl user delete {resource.name}` first",
+                )
+        return None
 
     def _with_apply_commands(self, drift: Sequence[Difference], parts: Sequence[KindPlan]) -> tuple[Difference, ...]:
         """Return the drift with the command that reaches each resource."""

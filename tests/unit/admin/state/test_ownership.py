@@ -1,13 +1,16 @@
 """What files have applied is theirs until they drop it or let go, under any name and from any checkout."""
 
+import json
 import shutil
 from pathlib import Path
 
 import pytest
-from support.fakes.state_site import StateSite, write
+from support.fakes.state_site import StateSite, planned, write
+from unit.admin.state.test_state_plans import seen
 
 from logctl.admin.journal.applied import applied_from
 from logctl.admin.state.drift_text import kept_warning
+from logctl.admin.users.users import LOGIN_SETTINGS
 from logctl.common.errors import UsageError
 
 RETENTION = "retention.ms"
@@ -56,6 +59,17 @@ def test_prune_leaves_what_no_file_declared(site):
     site.apply(write(A, "shop", {"t": {RETENTION: "1"}}, scope={"topics": ["*"]}))
     site.apply(write(A, "shop", {"t": {}}, scope={"topics": ["*"]}), prunes=True, on_drift=None)
     assert site.topics == {"t": {"segment.ms": "5"}, "stray": {}}
+
+
+@pytest.mark.parametrize(("super_user", "is_refused"), [("User:admin", True), ("User:other", False)])
+def test_prune_deletes_no_super_user_unasked(site, super_user, is_refused):
+    snapshot = seen(logins={"admin": ["SCRAM-SHA-512"]})
+    snapshot.states[LOGIN_SETTINGS] = {"super_users": [super_user]}
+    first = planned([str(write(A, "shop", users=[{"name": "admin"}]))], snapshot, {})
+    entries = {entry["name"]: applied_from(entry) for entry in json.loads(json.dumps(first.state_files.applied))}
+    plan = planned([str(write(A, "shop", ["t"]))], snapshot, entries, prunes=True)
+    assert "user.delete" in [step.action for step in plan.steps]
+    assert bool(plan.unprompted_refusal) == is_refused
 
 
 @pytest.mark.parametrize("named", [lambda: [KAFKA], lambda: sorted(KAFKA.glob("*")), lambda: [KAFKA.absolute()]])
