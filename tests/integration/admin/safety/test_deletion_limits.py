@@ -3,7 +3,8 @@
 import pytest
 
 from logctl.admin.groups import groups
-from logctl.common.errors import DeadlineExceeded
+from logctl.common.errors import AccessDenied, DeadlineExceeded
+from logctl.services.backup.admin import deletions
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 
@@ -25,3 +26,12 @@ def test_a_deletion_is_refused_while_a_protected_group_may_be_unseen(logctl, mon
     monkeypatch.setattr(groups, "select_groups", lambda *_: ({}, {silent: DeadlineExceeded("no answer")}))
     logctl("topic delete @ -y -C site", code)
     assert ("DeleteTopics" in logctl.writes) == (code == 0)
+
+
+@pytest.mark.parametrize("is_hidden", [False, True])
+def test_a_saved_deletion_warns_that_hidden_groups_lose_their_offsets(logctl, monkeypatch, tmp_path, is_hidden):
+    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
+    if is_hidden:
+        monkeypatch.setattr(deletions, "hidden_groups", lambda *_: {"groups": AccessDenied("hidden")})
+    warnings = logctl.plan("topic delete @ -C saving")["warnings"]
+    assert any("groups that you may not describe" in warning for warning in warnings) == is_hidden
