@@ -108,6 +108,8 @@ class UndoPlan(NamedTuple):
                 steps = self._sent_steps(self.record.plan())
                 if saved_hint := self._saved_hint(steps):
                     error.hint = f"{saved_hint}{self._other_steps_hint(steps)}; or {error.hint}"
+                elif self.record.is_of_state_files:
+                    error.hint = f"revert the edit in the state files, and apply the files; or {error.hint}"
                 raise
 
     def _sent_steps(self, plan: Plan) -> list[Step]:

@@ -152,8 +152,9 @@ def _joined(problems: list[str]) -> str:
 def _stay_deleted(subject: str, versions: list[int]) -> str:
     return (
         f"this plan does not bring back the soft-deleted {with_noun('version', versions, 20)} of subject {subject}, "
-        "so a producer that looks up a schema other than the declared one fails; to get the versions back, undo their "
-        "deletion with `logctl audit undo ID` before the apply"
+        "so a producer that looks up a schema other than the declared one fails; to get the versions back, do one of "
+        "these before the apply: undo the deletion that `logctl audit list` shows, on the machine that made it, or "
+        f"run `logctl schema register {subject} FILE` for each earlier schema, the oldest first"
     )
 
 
