@@ -18,6 +18,7 @@ from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import parse_place
 from logctl.admin.partitions.unread import UnreadCount
+from logctl.admin.plugins import group_prefixes
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topic_use import last_use_ms
 from logctl.admin.topics.topic_writers import recent_writes
@@ -158,6 +159,8 @@ def _reader_text(reader: TopicReader, last_commit_ms: int | None, unread: Unread
     state = counted(reader.members, "member") if reader.members else "running"
     if not reader.is_running:
         state = memberless_text(last_commit_ms)
+    if reader.group.name.startswith(group_prefixes()):  # such a group runs without members
+        state = "a query or mirror of logctl, which stops, and which an undo does not continue"
     if unread is not None:
         state += f", {unread.qualified(f'{unread.known:,} unread')}"
     return f"{reader.group.name} ({state})"

@@ -35,3 +35,8 @@ def test_a_saved_deletion_warns_that_hidden_groups_lose_their_offsets(logctl, mo
         monkeypatch.setattr(deletions, "hidden_groups", lambda *_: {"groups": AccessDenied("hidden")})
     warnings = logctl.plan("topic delete @ -C saving")["warnings"]
     assert any("groups that you may not describe" in warning for warning in warnings) == is_hidden
+
+
+def test_a_deletion_says_that_a_query_which_reads_the_topic_stops(logctl):
+    logctl("group reset logctl-sql-@ --topic @ --to-earliest -y")
+    assert "a query or mirror of logctl" in logctl.consequences("topic delete @")["topic-deleted"]["message"]
