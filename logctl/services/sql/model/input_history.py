@@ -10,11 +10,13 @@ from logctl.services.sql.model.definitions import QueryDefinition
 
 class InputHistory(NamedTuple):
     """What an input topic has kept. `policy`: its cleanup.policy, or None if that is unknown. `firsts`: the first
-    offset of each partition. `topic_id`: of the topic to which these offsets refer."""
+    offset of each partition. `topic_id`: of the topic to which these offsets refer. `keeps_all`: the topic's
+    retention is known to be unlimited."""
 
     policy: str | None = None
     firsts: tuple[int, ...] = ()
     topic_id: str | None = None
+    keeps_all: bool = False
 
 
 def result_changes(
@@ -25,7 +27,7 @@ def result_changes(
     sink = f"{query.sink.kind.lower()} {query.sink.name}"
     streams = {relation.topic for relation in query.inputs if relation.kind == "STREAM"}
     for topic in query.input_topics:
-        policy, firsts, topic_id = histories.get(topic, InputHistory())
+        policy, firsts, topic_id, keeps_all = histories.get(topic, InputHistory())
         policy = policy or ("delete" if topic in streams else "compact")
         known = earlier if earlier and earlier.topic_ids.get(topic) in (None, topic_id) else None
         gone = sum(max(0, first - (known.start_offset(topic, n) if known else 0)) for n, first in enumerate(firsts))
@@ -33,6 +35,12 @@ def result_changes(
             yield (
                 f"the new query starts after {gone:,} deleted or skipped offset{'s' * (gone > 1)} of topic {topic}, "
                 f"so {sink} may lose results for good"
+            )
+        is_copy = earlier is not None and known is None and topic_id is not None
+        if is_copy and not gone and not keeps_all and "delete" in policy and query.sink.kind == "TABLE":
+            yield (
+                f"topic {topic} is a copy, and lacks any records that had expired in its original, so {sink} may lose "
+                "results for good"
             )
         if "compact" in policy and topic in streams:
             yield (

@@ -278,6 +278,8 @@ def _changed_results(session: Session, query: QueryDefinition) -> list[str]:
     if changes and query.sink.kind == "STREAM":
         start = "committed" if query.engine == "logctl" else "latest"
         changes += f"; to keep the existing results, do not empty topic {query.sink.topic}, and use --from {start}"
+    elif changes:
+        changes += f"; rows in topic {query.sink.topic} are overwritten with results of the remaining records alone"
     return [changes] if changes else []
 
 

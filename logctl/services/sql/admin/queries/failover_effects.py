@@ -27,6 +27,10 @@ from logctl.services.sql.model.mirrored import competing_mirror, restart_command
 from logctl.wire.primitives import uuid_text
 
 _NAMED_QUERIES: Final = 100
+_SAVING: Final = (
+    "the restart overwrites such a table's rows with results of the remaining records alone, also in sinks; if you "
+    "need the present rows, save them before the restart with `logctl record consume TOPIC -o json`"
+)
 
 
 def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -49,7 +53,7 @@ def _query_consequences(
         affected = [query for query in on_source if any(topic in copied for topic in query.input_topics)]
         if is_carried:
             moving = [query for query in affected if query.id not in {entry.id for entry in own}]
-            yield from _of_carried(session, moving, on_source, definition, copied, is_source_lost=source is None)
+            yield from _of_carried(session, moving, on_source, definition, copied, source)
         else:
             written = {query.sink.topic for query in own}
             yield from _of_left([query for query in affected if query.sink.topic not in written], definition)
@@ -100,8 +104,7 @@ def _of_carried(
     all_queries: Sequence[QueryDefinition],
     definition: MirrorDefinition,
     copied: Collection[str],
-    *,
-    is_source_lost: bool,
+    source: Cluster | None,
 ) -> Iterator[Consequence]:
     if not queries:
         return
@@ -113,7 +116,7 @@ def _of_carried(
     def has_offsets(query: QueryDefinition) -> bool:
         return is_followed(definition, query.group_id)
 
-    if is_source_lost:
+    if source is None:
         advice = advice_after_loss(session, queries, all_queries, has_offsets)
         yield _warning("sql-inconsistent-results", queries, INEXACT_AFTER_LOSS, advice)
         return
@@ -122,13 +125,10 @@ def _of_carried(
     advice = f"after the failover and before the producers start, run on the target: {', '.join(commands)}"
     yield _warning("sql-restart-needed", queries, effect, advice)
     if tables := [query for query in queries if query.sink.kind == "TABLE"]:
-        effect = (
-            "the restart computes each table again, so its readers get the rows again, and input that has expired no "
-            "longer counts"
-        )
-        histories = input_histories(session, tables)
-        changes = (sentence for query in tables for sentence in result_changes(query, histories, query))
-        yield _warning("sql-tables-recomputed", tables, "; ".join((effect, *changes)), "")
+        effect = "the restart computes each table again, so its readers get the rows again"
+        histories = input_histories(session, tables, source)  # offsets in a new copy start at 0
+        changes = [sentence for query in tables for sentence in result_changes(query, histories, query)]
+        yield _warning("sql-tables-recomputed", tables, "; ".join((effect, *changes)), _SAVING if changes else "")
     if joins := [query for query in queries if _joins_streams(query)]:
         effect = "the restarted join of streams does not pair a record from before the failover with a later record"
         yield _warning("sql-join-state-left", joins, effect, "")

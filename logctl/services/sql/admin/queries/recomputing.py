@@ -14,6 +14,7 @@ from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.client.routing import Cluster
 
 RECOMPUTING_COSTS: Final = (
     "Sink connectors and other groups that read the result topics then get all results again, so empty their "
@@ -25,27 +26,32 @@ _START_COSTS: Final = {
         "With --from committed, results are repeated or missing only as far as the offsets are older or newer than "
         "the results"
     ),
+    "earliest": "A table is computed again in either case, so its rows no longer count input that has expired",
     "latest": "A query with --from latest has no offsets to continue at, and skips its unread records",
 }
 
 
-def input_histories(session: Session, queries: Iterable[QueryDefinition]) -> dict[str, InputHistory]:
-    """Return the history of each input topic that exists and that this user may describe."""
-    cluster, deadline = session.cluster, session.deadline
+def input_histories(
+    session: Session, queries: Iterable[QueryDefinition], source: Cluster | None = None
+) -> dict[str, InputHistory]:
+    """Return the history of each input topic that exists and that this user may describe. `source`: read that cluster
+    in place of the session's."""
+    cluster, deadline = source or session.cluster, session.deadline
     names = sorted({name for query in queries for name in query.input_topics})
     topics = [topic for topic in cluster.refresh(deadline, names).topics if not topic.error_code]
     partitions = {topic.name: [(topic.name, n) for n in range(len(topic.partitions))] for topic in topics}
     held = ranges(cluster, [partition for each in partitions.values() for partition in each], False, deadline)
-    policies = {
-        name: settings.values.get("cleanup.policy")
+    values = {
+        name: settings.values
         for name, settings in topic_settings(cluster, partitions, deadline).items()
         if isinstance(settings, TopicSettings)
     }
     return {
         topic.name: InputHistory(
-            policies.get(topic.name),
+            values.get(topic.name, {}).get("cleanup.policy"),
             tuple(held[partition].first for partition in partitions[topic.name]),
             uuid_text(topic.topic_id),
+            all(values.get(topic.name, {}).get(limit) == "-1" for limit in ("retention.ms", "retention.bytes")),
         )
         for topic in topics
     }
