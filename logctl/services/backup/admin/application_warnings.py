@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.operation import Step
@@ -18,7 +20,12 @@ from logctl.services.backup.admin.saved_records import saved_batches, saved_reco
 from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.selection import select_topic
 from logctl.services.backup.model.store import BackupStore
-from logctl.services.mirror.admin.connector_effects import registry_changes, registry_urls, stored_connectors
+from logctl.services.mirror.admin.connector_effects import (
+    registry_changes,
+    registry_urls,
+    stale_offsets_warning,
+    stored_connectors,
+)
 from logctl.services.sql.admin.definitions.new_queries import record_ranges
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.queries.positions import committed_offsets
@@ -55,8 +62,11 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
         except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
             yield f"cannot check whether SQL queries use the restored topics: {error.message}"
     for name, topic in topics.items():
-        if (known := customary_format(name)) and known.role == "config":
+        role = _saved_role(name, topic)
+        if role == "config":
             yield from _connector_warnings(session, store, topic)
+        elif role == "offset":
+            yield from _source_offset_warnings(session, store, topic)
 
 
 def service_topic_warnings(
@@ -100,12 +110,18 @@ def _has_queries(session: Session) -> bool:
 
 def _lacking_role(session: Session, name: str, topic: SavedTopic) -> str | None:
     """Return the role of a saved topic that holds queries or connectors, unless the cluster still has that topic."""
-    formats = (entry for entry in SERVICE_FORMATS if entry.text in topic["service"])
-    known = next(formats, None) or customary_format(name)
-    if known is None or known.role not in _PIPELINE_PARTS or not any(extents_of([topic])):
+    role = _saved_role(name, topic)
+    if role not in _PIPELINE_PARTS or not any(extents_of([topic])):
         return None
     existing = existing_topic(session, name)
-    return None if existing and existing.id_text == topic["id"] else known.role
+    return None if existing and existing.id_text == topic["id"] else role
+
+
+def _saved_role(name: str, topic: SavedTopic) -> str | None:
+    """Return the role of a service's topic: as the backup has recognised it, or else as the name suggests."""
+    formats = (entry for entry in SERVICE_FORMATS if entry.text in (topic.get("service") or ""))
+    known = next(formats, None) or customary_format(name)
+    return None if known is None else known.role
 
 
 def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:
@@ -115,13 +131,31 @@ def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:
 
 def _connector_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[str]:
     """Yield a warning for each connector in a config topic that names another registry than this cluster's."""
-    newest = {bytes(record.key or b""): record.value for record in saved_records(store, extents_of([topic]))}
-    connectors, _ = stored_connectors({key: bytes(value) for key, value in newest.items() if value})
+    connectors, _ = stored_connectors(_newest_values(store, topic))
     for name, keys, command in registry_changes(connectors, registry_urls(session)):
         yield (
             f"connector {name} keeps the saved schema registry in {join_names(keys, 10)}; to use this cluster's "
             f"registry, run {with_commands_for(session.target, command)} once the worker runs"
         )
+
+
+def _source_offset_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[str]:
+    """Yield a warning for each source connector that has offsets in an offset topic."""
+    names = set()
+    for key in _newest_values(store, topic):
+        with suppress(ValueError, RecursionError):
+            match json.loads(key):
+                case [str(name), _] | {"payload": [str(name), _]}:
+                    names.add(name)
+    for name in sorted(names):
+        stale = stale_offsets_warning(name, "restored")
+        yield f"{stale.message}; {with_commands_for(session.target, stale.advice)}"
+
+
+def _newest_values(store: BackupStore, topic: SavedTopic) -> dict[bytes, bytes]:
+    """Return the last saved value of each key that was not deleted."""
+    newest = {bytes(record.key or b""): record.value for record in saved_records(store, extents_of([topic]))}
+    return {key: bytes(value) for key, value in newest.items() if value}
 
 
 def _query_warnings(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.contexts.services import find_service
@@ -58,6 +58,8 @@ def connector_consequences(
                     *_start_consequences(connectors, halted, is_source_lost=source is None),
                 ):
                     yield entry._replace(advice=with_commands_for(session.target, entry.advice))
+                if source is None and connectors:
+                    yield _returning_worker_warning(list(connectors))
                 for name, settings in connectors.items():
                     if source is None and not _is_sink(settings):
                         yield from repeat_consequences(session, name, settings)
@@ -92,18 +94,33 @@ def _start_consequences(
         advice = "change the settings as soon as that worker runs"
         yield _warning("connectors-start-with-worker", running, effect, advice)
     for name in (name for name, settings in connectors.items() if is_source_lost and not _is_sink(settings)):
-        commands = ", ".join(
-            f"`{shell_words.join(['logctl', 'connector', verb, name])}`" for verb in ("stop", "reset-offsets", "resume")
-        )
-        effect = (
-            "the copied offsets may be stale, so the connector can fail, repeat records, or miss the changes that "
-            "were not copied"
-        )
-        advice = (
-            f"for a new snapshot, run once the target's worker runs: {commands}; the connector then writes all its "
-            "records again, but none for a row that was deleted meanwhile"
-        )
-        yield _warning("connector-offsets-stale", [name], effect, advice)
+        yield stale_offsets_warning(name, "copied")
+
+
+def stale_offsets_warning(name: str, how: Literal["copied", "restored"]) -> Consequence:
+    """Return the warning for a source connector whose offsets may be older than its system's state."""
+    commands = ", ".join(
+        f"`{shell_words.join(['logctl', 'connector', verb, name])}`" for verb in ("stop", "reset-offsets", "resume")
+    )
+    effect = (
+        f"the {how} offsets may be stale, so the connector can fail, repeat records, or miss the changes that "
+        f"were not {how}"
+    )
+    advice = (
+        f"for a new snapshot, run once the target's worker runs: {commands}; the connector then writes all its "
+        "records again, but none for a row that was deleted meanwhile"
+    )
+    return _warning("connector-offsets-stale", [name], effect, advice)
+
+
+def _returning_worker_warning(names: list[str]) -> Consequence:
+    """Return the warning about the lost cluster's worker. Its commands must not get the flags of the target."""
+    effect = "also stored on the lost cluster, whose worker would run the tasks a second time when that cluster returns"
+    advice = (
+        "bring the old cluster back without its Connect worker: `logctl up --detach --data DIR --with none` starts "
+        "only the nodes, and --with can name the other services; start that worker only after a failback"
+    )
+    return _warning("connectors-return-with-source", names, effect, advice)
 
 
 def registry_urls(session: Session) -> list[str]:

@@ -31,6 +31,7 @@ from logctl.services.mirror.model.pattern_checks import (
     selects_nothing,
 )
 from logctl.services.mirror.model.state_topics import check_state_topics, record_state_topics
+from logctl.services.mirror.model.target_workers import worker_warnings
 from logctl.services.mirror.server.account_keeper import AccountKeeper
 from logctl.services.mirror.server.copy_worker import CopyWorker
 from logctl.services.mirror.server.leader_tasks import ROUND_TIMEOUT_S, GroupMover, LeaderTask, TopicPublisher
@@ -199,7 +200,7 @@ class MirrorSupervisor:
         if requested.copies_schemas:
             is_new = control.definition is None or not control.definition.copies_schemas
             self._settings.schemas.check(deadline, is_new=is_new)
-        for sentence in pattern_warnings:
+        for sentence in (*pattern_warnings, *worker_warnings(self._target, self._definition, control, deadline)):
             self._service.log("warning", sentence)
         if self._settings.is_single_pass and control.definition is None and selects_nothing(requested, names):
             raise NothingSelected(self._mirror)

@@ -5,9 +5,18 @@ from __future__ import annotations
 import json
 import re
 from pathlib import Path
+from unittest.mock import MagicMock
 
+import pytest
 from support.clusters.mirrors import cluster_pair
+from support.command_runner import run_command
+from support.waiting import wait_until
 
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.common.errors import Declined
+from logctl.services.connect.server.mirror_guard import refuse_mirrored_topics
+from logctl.wire.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from logctl.wire.records import NewRecord
 
 REGISTRY = "value.converter.schema.registry.url"
@@ -52,3 +61,36 @@ def test_each_connector_is_carried_over_or_named(tmp_path: Path) -> None:
         assert "connectors feed, store: copied as running" in text
         assert re.findall(r"`logctl connector ([\w-]+) feed -b", text) == ["stop", "reset-offsets", "resume"]
         assert ("reset-offsets store" in text, "before the connector resumes" in text) == (False, False)
+
+
+def test_a_worker_on_the_target_is_named_and_refused_until_the_failover(tmp_path: Path) -> None:
+    topic = "logctl-connect-configs"
+    with cluster_pair(tmp_path) as pair:
+        pair.source.create(topic, 1, {"cleanup.policy": "compact"})
+        pair.source.produce(topic, [NewRecord(b"target-state-feed", b'{"state":"PAUSED"}')])
+        pair.run_once("--topic", topic)
+        service = MagicMock(new_client=lambda: Client(parse_addresses(pair.target.address), "test"), deadline=Deadline)
+        with pytest.raises(Declined, match=f"copies to {topic}"):
+            refuse_mirrored_topics(service, {topic: "config"})
+
+        join = JoinGroupRequest(
+            "logctl-connect", 60_000, 60_000, "", None, "connect", [JoinGroupRequestProtocol("a", b"")]
+        )
+        with pair.target.cluster() as cluster:
+            wait_until(lambda: _joins(cluster, join), "the worker's group", 15)
+        for option in ("--once", "--dry-run"):
+            done = run_command(*pair.run_words("--topic", topic, option))
+            assert "worker of group logctl-connect runs on the target" in " ".join((done.out + done.err).split())
+
+        pair.target.logctl("mirror", "failover", "--source-lost", "-y")
+        refuse_mirrored_topics(service, {topic: "config"})
+        assert not service.log.called
+
+
+def _joins(cluster, request: JoinGroupRequest) -> bool:
+    """Send the request to the only broker, and return whether it was accepted. The first answer gives a member id."""
+    deadline = Deadline(30)
+    [broker] = cluster.refresh(deadline).brokers
+    response = cluster.client.ask(cluster.address(broker), request, deadline)
+    request.member_id = response.member_id
+    return not response.error_code

@@ -44,3 +44,16 @@ def test_a_restored_connector_that_names_another_registry_gets_the_command(monke
     session = Mock(target=ClusterTarget(context="new"))
     [warning] = application_warnings._connector_warnings(session, Mock(), {"partitions": []})
     assert "`logctl connector set out value.converter.schema.registry.url=http://new -C new`" in warning
+
+
+def test_restored_source_offsets_get_the_commands_for_a_new_snapshot(monkeypatch):
+    pairs = [(b'["in",{"a":1}]', b"{}"), (b'["in",{"a":2}]', b"{}"), (b'["reset",{}]', b"{}"), (b'["reset",{}]', None)]
+    records = [Mock(key=key, value=value) for key, value in (*pairs, (b"\xff", b"{}"))]
+    saved = {"partitions": [], "service": "the topic holds Kafka Connect's source offsets"}
+    monkeypatch.setattr(application_warnings, "saved_records", lambda *_: records)
+    monkeypatch.setattr(application_warnings, "select_topic", lambda *_: Mock(saved=saved))
+    monkeypatch.setattr(application_warnings, "_query_warnings", lambda *_: ())
+    step = Mock(arguments={"topic": {"name": "positions"}, "source": "", "groups": []})
+    [warning] = application_warnings.application_warnings(Mock(target=ClusterTarget(context="new")), Mock(), [step])
+    assert warning.startswith("connector in: the restored offsets may be stale")
+    assert all(f"`logctl connector {verb} in -C new`" in warning for verb in ("stop", "reset-offsets", "resume"))

@@ -28,3 +28,15 @@ def test_kept_records_are_saved_before_a_trim_and_written_again():
     kept = {0: UnmatchedRecords(3, 4, 1)}
     advice = copy_effects._trim_consequence("lines", {0: range(7)}, kept, is_size_limited=False).advice
     assert advice.index("consume lines --offsets 0:3-4") < advice.index("topic trim") < advice.index("produce lines")
+
+
+def test_a_lost_source_is_to_return_without_its_worker(monkeypatch):
+    stored = {b"connector-out": json.dumps({"properties": {"topics": "orders"}}).encode()}
+    recognised = MagicMock(format=MagicMock(role="config"))
+    monkeypatch.setattr(connector_effects, "recognise_topics", lambda *_: {"configs": recognised})
+    monkeypatch.setattr(connector_effects, "NewestValues", lambda *_: MagicMock(values=stored))
+    monkeypatch.setattr(connector_effects, "find_service", lambda *_: None)
+    session, definition = MagicMock(target=ClusterTarget(context="standby")), MagicMock(has_prefix=False)
+    for source in (None, MagicMock()):
+        found = connector_effects.connector_consequences(session, source, definition, ["configs"])
+        assert any("`logctl up --detach --data DIR --with none`" in entry.advice for entry in found) == (source is None)

@@ -1,0 +1,51 @@
+"""The warning of a Connect worker that runs on the target of a mirror."""
+
+from types import SimpleNamespace
+from unittest.mock import MagicMock
+
+import pytest
+
+from logctl.client.admin.groups import GroupOverview
+from logctl.services.mirror.admin import resume
+from logctl.services.mirror.admin.finding import FoundMirror
+from logctl.services.mirror.model import target_workers
+from logctl.services.mirror.model.definition import MirrorDefinition
+
+CONFIGS = "logctl-connect-configs"
+DEFINITION = MirrorDefinition("back", "town", "id", "town", "barn", topics=("*", CONFIGS))
+
+
+def target_with(monkeypatch, group="logctl-connect", state="Stable", protocol="connect"):
+    groups = {group: GroupOverview(group, "classic", state, protocol, 1)}
+    monkeypatch.setattr(target_workers, "listed_groups", lambda *_: groups)
+    target = MagicMock()
+    target.refresh.return_value.topics = [SimpleNamespace(name=name) for name in (CONFIGS, "other-configs")]
+    return target
+
+
+@pytest.mark.parametrize(
+    ("group", "options", "words"),
+    [
+        ({}, {}, f"group logctl-connect runs on the target cluster, and uses {CONFIGS}"),
+        ({"group": "connect-cluster"}, {}, f"may use {CONFIGS}"),
+        ({"group": "other"}, {}, None),
+        ({"state": "Empty"}, {}, None),
+        ({"protocol": "consumer"}, {}, None),
+        ({}, {"topics": ("*",)}, None),
+        ({}, {"has_prefix": True}, None),
+    ],
+)
+def test_only_a_running_worker_of_selected_topics_is_named(monkeypatch, group, options, words):
+    target = target_with(monkeypatch, **group)
+    found = list(target_workers.worker_warnings(target, DEFINITION._replace(**options), MagicMock(), MagicMock()))
+    assert [words in text for text in found] == ([True] if words else [])
+
+
+def test_resume_warns_of_the_worker(monkeypatch):
+    control = MagicMock(phase=MagicMock(is_failed_over=False))
+    monkeypatch.setattr(resume, "find_mirror", lambda *_: FoundMirror("back", DEFINITION, control))
+    monkeypatch.setattr(resume, "read_positions", lambda *_: {})
+    monkeypatch.setattr(resume, "_wait_for_deleted_copies", lambda _, mirror, __: mirror)
+    monkeypatch.setattr(resume, "PlannedMirrorChange", lambda plan: plan)
+    [warning] = resume.ResumeMirror(()).resolve(MagicMock(cluster=target_with(monkeypatch))).warnings
+    assert "`logctl service stop connect`" in warning
