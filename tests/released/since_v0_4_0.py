@@ -176,6 +176,10 @@ def test_a_mirror_fails_over_by_its_stored_account_groups_and_decisions(release,
 
 def test_services_require_their_stored_logins_and_a_query_keeps_its_rights(release, tmp_path):
     with opened(release, tmp_path, "logins", None) as cluster:
+        acls = cluster.before["acl"]["acls"]
+        [added] = (acl for acl in acls if acl["resource_name"] == "__mirror.")  # a query must see a failback
+        assert (added["principal"], added["operation"]) == ("User:logctl-sql", "read")
+        acls.remove(added)
         assert not cluster.changed_answers()
         logins = stored(cluster, "logins.json")
         for kind, place in WITH_LOGIN:
