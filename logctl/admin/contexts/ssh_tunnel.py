@@ -63,6 +63,7 @@ class SshTunnel:
         self._lock = threading.Lock()
         self._failure: LogctlError | None = None
         self._retry_at_s = 0.0
+        self._is_closed = False
         self._login = self._log_in(timeout_s)
         self._secrets.stop_asking()
 
@@ -76,6 +77,8 @@ class SshTunnel:
         return self._open_login().connect(host, port, timeout_s)
 
     def close(self) -> None:
+        """End the login for good. A thread that still uses the tunnel would otherwise start an ssh that nobody ends."""
+        self._is_closed = True
         self._login.close()
 
     def _open_login(self) -> OpenSshLogin | ParamikoLogin:
@@ -83,10 +86,14 @@ class SshTunnel:
         with self._lock:
             if self._login.is_open:
                 return self._login
+            if self._is_closed:
+                raise TunnelDown("the SSH tunnel was closed", "")
             if self._failure is None or time.monotonic() >= self._retry_at_s:
-                self.close()
+                self._login.close()
                 try:
                     self._login = self._log_in(LOGIN_TIMEOUT_S)
+                    if self._is_closed:  # during the login
+                        self._login.close()
                     return self._login
                 except LogctlError as error:
                     pause_s = _PAUSE_AFTER_OUTAGE_S if isinstance(error, Unreachable) else _PAUSE_AFTER_REFUSAL_S

@@ -146,6 +146,14 @@ def running_master(configure, server, name, key, text=""):
                 master.kill()
 
 
+def test_a_closed_tunnel_does_not_log_in_again(configure):
+    configure(KEY)
+    route = log_in()
+    close_tunnels()
+    with pytest.raises(TunnelDown):
+        assert_carries(route)
+
+
 def test_a_running_master_is_used_and_left_running(configure, server):
     with running_master(configure, server, "bastion", server.key):
         for _ in range(2):
