@@ -50,6 +50,7 @@ from logctl.admin.topics.seals import own_settings
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
+from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, Unsupported
@@ -95,6 +96,8 @@ class Protection(NamedTuple):
             parts.append(f"while the topic's records are saved, {FAILED}")
         aborted = "the restore then aborts its transaction, whose records only read_uncommitted consumers see"
         parts.insert(1, aborted if self.by_transactions else f"without the use of transactions, {_UNGUARDED}")
+        if self.by_transactions:
+            parts.append(f"the transactions leave markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}")
         return "; ".join(parts)
 
 

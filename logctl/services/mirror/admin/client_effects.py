@@ -24,6 +24,7 @@ from logctl.admin.records.sample import Span, glance
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -37,10 +38,8 @@ _ROUNDS: Final = 16
 _TOPICS_NAMED: Final = 5
 _CLOSE_WARNING: Final = warning(
     "close-skips-records",
-    "the copies contain transaction markers, so a consumer built on librdkafka, such as Python's confluent-kafka, can "
-    "commit past unread records when it closes",
-    "in such consumers, set enable.auto.offset.store=false and store each record's offset after processing, or set "
-    "enable.auto.commit=false and commit each processed record",
+    f"the copies contain transaction markers, so {SKIP_AT_CLOSE}",
+    SKIP_REMEDY,
 )
 
 
