@@ -295,7 +295,7 @@ def _remedies(name: str, findings: Sequence[HealthFinding]) -> list[Remedy]:
         return [read_remedy("show the account of the source", ["mirror", "account", name])]
     remedies = [read_remedy("show the mirror's status", ["mirror", "status", name])]
     if topics := list(dict.fromkeys(finding.topic for finding in findings if finding.topic)):
-        label = "accept record loss, resume mirroring"
+        label = "resume despite lost or doubled records"
         remedies.append(change_remedy(label, "mirror resume", topics=topics, mirror=name))
     return remedies
 

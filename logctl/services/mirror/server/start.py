@@ -74,8 +74,8 @@ def refuse_failed_over(control: MirrorControl) -> None:
     if control.phase.is_failed_over:
         raise Declined(
             f"mirror {control.name} has failed over, and no longer copies records",
-            "to mirror new records back to the old cluster, swap --from and --to; "
-            "for a second migration, choose a new mirror name with --mirror",
+            "for a further migration or failback in this direction, choose a new mirror name with --mirror; if the "
+            "applications now run on this mirror's target, swap --from and --to to mirror their records back",
         )
 
 
