@@ -22,7 +22,7 @@ from logctl.cli.local import service_logins
 from logctl.cli.local.terminal import TERMINAL, carry_out_change, offer_change
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
-from logctl.common.errors import Declined, LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
+from logctl.common.errors import LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
 from logctl.common.system.signals import TERMINATION_SIGNALS
 from logctl.local import lifecycle, local_nodes
 from logctl.local.folder_logins import has_logins, publish_registry
@@ -189,9 +189,7 @@ def _stop_services_without_logins(folder: Path, wanted: Wanted) -> Wanted:
 
 
 def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: bool) -> None:
-    """Start the services side by side, and report on them in order. If a service fails, those after it are stopped.
-    A Connect worker that declines to run on a mirror's target is only left out."""
-    from logctl.admin.contexts.target import is_read_only_shell
+    """Start the services side by side, and report on them in order. If a service fails, those after it are stopped."""
     from logctl.cli.service.background import starting_service
 
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
@@ -202,9 +200,6 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
         try:
             service = starts.pop(kind)(wait_s)
         except LogctlError as error:
-            if kind == "connect" and isinstance(error, Declined) and not is_read_only_shell():
-                warn(f"{error.with_hint()}; the next `logctl up{local_nodes.data_flag(folder)}` tries the worker again")
-                return
             _correct_port_hint(folder, wanted, kind, error)
             _record_failed_start(folder, kind, error)
             raise

@@ -19,7 +19,7 @@ from logctl.local.jvm.reasons import failure_line
 from logctl.local.local_nodes import write_private
 from logctl.security.http_json import basic_authorization
 from logctl.security.secrets import HIDDEN, Secret
-from logctl.services.connect.server.mirror_guard import refuse_mirrored_topics
+from logctl.services.connect.server.mirror_guard import warn_of_mirrored_topics
 from logctl.services.connect.server.plugins import installed_plugins
 from logctl.services.connect.server.rest_logins import PASSWORDS_FILE, write_logins
 from logctl.services.connect.server.settings import (
@@ -85,7 +85,7 @@ class WorkerSetup(NamedTuple):
 
 def run_worker(service: Service, setup: WorkerSetup) -> None:
     """Run the worker until an orderly stop. Raises OperationFailed if the first start fails although the cluster
-    answers, and Declined if a mirror still copies to the worker's topics."""
+    answers."""
     for listener in listeners_in(setup.settings):
         listening_socket(listener.host, listener.port).close()
     write_private(service.folder / PLUGINS_FILE, str(setup.plugins))
@@ -101,7 +101,7 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
     def run_once() -> str:
         nonlocal setup
         jvm = _WorkerJvm(service, setup, len(service.wait_for_cluster().brokers), supervisor)
-        refuse_mirrored_topics(service, worker_identity(setup.settings)[1])
+        warn_of_mirrored_topics(service, worker_identity(setup.settings)[1])
         cause = jvm.run()
         if not service.stopping.is_set() and not service.was_ready and _cluster_answers(service):
             raise OperationFailed(

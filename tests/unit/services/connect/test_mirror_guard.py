@@ -1,13 +1,10 @@
-"""A worker does not start while a mirror copies to its topics."""
+"""A worker warns at its start while a mirror copies to its topics."""
 
-from contextlib import nullcontext
 from unittest.mock import MagicMock
 
 import pytest
 
-from logctl.cli.local import folder_services
-from logctl.cli.service import background
-from logctl.common.errors import Declined, OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.services.connect.server import mirror_guard, worker
 from logctl.services.mirror.model.local_copies import LocalCopies
 
@@ -32,32 +29,19 @@ def copies(is_failed_over):
     return [LocalCopies("back", MagicMock(is_failed_over=is_failed_over), {"logctl-connect-configs": None})]
 
 
-def test_the_worker_is_refused_before_the_failover(start):
-    with pytest.raises(Declined, match="mirror back copies to logctl-connect-configs") as raised:
-        start(copies(False))
-    assert "`logctl mirror failover back`" in raised.value.hint
+def test_the_worker_starts_with_a_warning_before_the_failover(start):
+    level, message = start(copies(False)).log.call_args.args
+    assert level == "warning"
+    assert "mirror back copies to logctl-connect-configs" in message
+    assert "`logctl mirror failover back`" in message
     assert mirror_guard.local_copies.call_args.args[1] == ["logctl-connect-configs", "logctl-connect-offsets"]
-    assert not worker._WorkerJvm.return_value.run.called
+    assert worker._WorkerJvm.return_value.run.called
 
 
-def test_the_worker_starts_after_the_failover(start):
-    start(copies(True))
+def test_the_worker_starts_without_a_warning_after_the_failover(start):
+    assert not start(copies(True)).log.called
     assert worker._WorkerJvm.return_value.run.called
 
 
 def test_a_failed_check_only_warns(start):
     assert "cannot check" in start(OperationFailed("unreadable")).log.call_args.args[1]
-
-
-def test_up_goes_on_without_a_refused_worker(monkeypatch, tmp_path):
-    waits, warnings = {"connect": MagicMock(side_effect=Declined("mirror back copies")), "sql": MagicMock()}, []
-    monkeypatch.setattr(background, "starting_service", lambda words, data: nullcontext(waits[words[0]]))
-    monkeypatch.setattr(folder_services, "_cluster_options", lambda *_, **__: [])
-    monkeypatch.setattr(folder_services, "warn", warnings.append)
-    folder_services._start_services(tmp_path, {"connect": 0, "sql": 0}, 1.0, False)
-    assert waits["sql"].called
-    assert "mirror back copies" in warnings[0]
-    monkeypatch.setenv("LOGCTL_READ_ONLY", "1")  # this refusal still fails the command
-    monkeypatch.setattr(folder_services, "_record_failed_start", MagicMock())
-    with pytest.raises(Declined):
-        folder_services._start_services(tmp_path, {"connect": 0}, 1.0, False)
