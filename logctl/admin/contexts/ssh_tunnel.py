@@ -77,7 +77,7 @@ class SshTunnel:
         return self._open_login().connect(host, port, timeout_s)
 
     def close(self) -> None:
-        """End the login for good. A thread that still uses the tunnel would otherwise start an ssh that nobody ends."""
+        """End the login for good, so that a thread which still uses the tunnel leaves no new ssh process behind."""
         self._is_closed = True
         self._login.close()
 

@@ -24,8 +24,8 @@ def worker_warnings(
 ) -> Iterator[str]:
     """Yield a warning for each worker group with members whose config or offset topic the mirror selects.
 
-    A group does not tell its topics. Those of logctl's workers are named after the group; any other group may use any
-    topic with a customary name."""
+    Brokers do not report a worker's topics. Those of logctl's workers are named after the group; any other group may
+    use any topic with a customary name."""
     # A pattern alone selects no topic of a service: see service_selection.py.
     named = (topic for topic in {*definition.topics, *stored_names(control)} if is_selected(definition, topic))
     copies = {topic for topic in map(definition.target_topic, named) if topic.endswith(_SUFFIXES) or _is_usual(topic)}
