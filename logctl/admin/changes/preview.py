@@ -23,7 +23,7 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value, with_units
 from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted, join_names, procedure_lines
 
 _SHOWN: Final = 20
 _ROWS_SHOWN: Final = 11
@@ -256,10 +256,12 @@ def consequence_lines(
         for index, entry in enumerate(shown):
             is_warning = entry.severity is Severity.WARNING
             lead = ("! " if is_warning else "  ") + ("" if index else label).ljust(len(blank) - 2)
-            line = PreviewLine(entry.message, LineRole.WARNING if is_warning else LineRole.PLAIN, lead)
+            message, *steps = procedure_lines(entry.message)
+            line = PreviewLine(message, LineRole.WARNING if is_warning else LineRole.PLAIN, lead)
             lines.append(_with_chart(line, entry, is_verbose=more is None) if has_chart else line)
             if entry.advice and entry.advice != next((later.advice for later in shown[index + 1 : index + 2]), ""):
-                lines.append(PreviewLine(entry.advice, LineRole.ASIDE, blank))
+                steps += procedure_lines(entry.advice)
+            lines += [PreviewLine(step, LineRole.ASIDE, blank) for step in steps]
         lines += _rest(len(members) - len(shown), ("warning", "row", "warning", "note")[rank], more, blank)
     return lines
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable
+from typing import Final
 
 
 def counted(number: int, noun: str) -> str:
@@ -44,3 +45,18 @@ def last_lines(text: str, count: int = 3, width: int = 500) -> str:
     """The end of a command's output as one line. The last line alone is often advice, as that of systemctl."""
     lines = [line.strip() for line in text.split("\n") if line.strip() and not line.startswith("hint: ")]
     return "; ".join(line if len(line) <= width else f"{line[:width]}..." for line in lines[-count:])
+
+
+_COMMAND: Final = "`logctl [^`]+`[^`.,;]*"
+_COMMAND_LIST: Final = rf"(?<=:) ({_COMMAND}(?:, {_COMMAND}){{2,}})(?:\. |$)"
+
+
+def procedure_lines(text: str) -> list[str]:
+    """Return the text as lines. Three or more commands after a colon get an indented line each."""
+    lines = []
+    for number, part in enumerate(re.split(_COMMAND_LIST, text)):
+        if number % 2:
+            lines += [f"  {step}" for step in re.findall(_COMMAND, part)]
+        elif part or not lines:
+            lines.append(part)
+    return lines

@@ -15,7 +15,7 @@ import pytest
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Listing, Nested
 from logctl.admin.listings.schema import schema_of
-from logctl.cli.shell.output import Format, Layout, Progress, laid_out
+from logctl.cli.shell.output import Format, Layout, Progress, laid_out, warn
 from logctl.common.errors import OperationFailed, UsageError
 
 
@@ -114,3 +114,14 @@ def test_a_progress_line_is_cut_to_the_terminal(monkeypatch) -> None:
         monkeypatch.setattr("sys.stderr", stream)
         Progress().show_line("0123456789 and more")
         assert shown.read(100) == b"\r012345678"
+
+
+def test_a_warning_gives_each_command_of_a_procedure_a_line(capsys) -> None:
+    warn("run: `logctl a.b`, `logctl c` until it ends, `logctl d\ne`. Or run: `logctl f`, `logctl g`")
+    assert capsys.readouterr().err.splitlines() == [
+        "warning: run:",
+        "  `logctl a.b`",
+        "  `logctl c` until it ends",
+        "  `logctl d\\x0ae`",
+        "Or run: `logctl f`, `logctl g`",
+    ]
