@@ -125,7 +125,8 @@ class MirrorSupervisor:
         self._worker = CopyWorker(service, settings, shared, lambda: self._membership.assignment)
         self._reporter = StatusReporter(self._target, shared, timing.status_interval_s, service.log)
         source, target = self._clusters()
-        follower = TopicFollower(source, target, mirror, settings.schemas.copy, partial(service.log, "topics"))
+        log, warn = partial(service.log, "topics"), partial(service.log, "warning")
+        follower = TopicFollower(source, target, mirror, settings.schemas.copy, log, warn)
         self._follower = follower
         publisher = TopicPublisher(target, follower, shared)
         source, target = self._clusters()

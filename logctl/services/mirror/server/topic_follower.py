@@ -50,11 +50,12 @@ class TopicFollower:
         name: str,
         copy_schemas: SchemaCopy | None = None,
         log: Callable[[str], None] = lambda message: None,
+        warn: Callable[[str], None] = lambda message: None,
     ) -> None:
         self.schemas_checked_ms: int | None = None
         self.has_denied_extras = False
         self._log = log
-        self._log_once = cache(log)
+        self._warn_once = cache(warn)
         self._source = source
         self._target = target
         self._control = ControlReader(target, name)
@@ -85,7 +86,7 @@ class TopicFollower:
                 for problem in self._copy_schemas(definition, plan.partitions.keys(), deadline):
                     if problem.area == DENIED_EXTRA:
                         self.has_denied_extras = True
-                        self._log_once(f"Warning: {problem.problem}; a failover does not wait for this")
+                        self._warn_once(f"{problem.problem}; a failover does not wait for this")
                     else:
                         problems.append(problem)
                 self.schemas_checked_ms = started_ms
@@ -133,7 +134,8 @@ class TopicFollower:
                     f"Topic {topic.target} on the target cluster keeps {setting}={copy}: the source's value {source} "
                     f"would delete copied records, and waits for `logctl mirror resume {name}`"
                 )
-        lines.update(f"Warning: {warning}" for warning in plan.warnings())
+        for warning in plan.warnings():
+            self._warn_once(warning)
         for line in sorted(lines - self._left_out):
             self._log(line)
         self._left_out = lines

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -203,7 +204,7 @@ def test_a_tiered_topic_is_counted_and_copied_with_its_remote_records(pair: Clus
     rows, warnings = planned(pair, *only("archive"))
     assert 200_000 < rows["archive"]["size_bytes"] < 240_000
     assert "logctl tier enable archive" in warnings
-    pair.run_once(*only("archive"))
+    assert re.search("warning +.*logctl tier enable archive", pair.run_once(*only("archive")).err)
     pair.assert_equal("archive")
     pair.target.logctl("tier", "enable", "archive", "-y")
     assert "tier enable" not in planned(pair, *only("archive"))[1]
