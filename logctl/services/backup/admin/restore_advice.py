@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import Resource, Topic
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.contexts.target_flags import command_for
+from logctl.admin.contexts.target_flags import command_for, with_commands_for
 from logctl.admin.journal.owners import read_owners
 from logctl.admin.journal.shapes import prose
 from logctl.admin.listings.wording import counted
@@ -73,9 +73,12 @@ def replacement_sentence(topic: Topic, held: Sequence[Range], partition_count: i
     return f"first save the existing topic (up to {records}) and {removal}; its records follow the restored records"
 
 
-def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str | None]) -> Iterator[str]:
+def in_place_warnings(
+    session: Session, topic: Topic, saved: SavedTopic, final: Mapping[str, str | None]
+) -> Iterator[str]:
     """Yield how a topic that is filled or replaced differs from the saved topic. `final`: the changes of settings."""
-    name, count, factor = topic.name, len(saved["partitions"]), saved["replication_factor"]
+    name, count = topic.name, len(saved["partitions"])
+    factor = min(saved["replication_factor"], len(session.cluster.brokers))
     if len(topic.partitions) != count:
         yield (
             f"topic {name} gets {counted(count, 'partition')} in place of {len(topic.partitions)}: stop all its "
@@ -83,11 +86,15 @@ def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str |
         )
     if topic.replication_factor < factor and len(topic.partitions) <= count:
         least = saved["configs"].get("min.insync.replicas")
-        setting = f" and `logctl config set --topic {name} min.insync.replicas={least}`" if least else ""
-        yield (
-            f"topic {name} keeps its replication factor {topic.replication_factor}; after the restore, run "
-            f"`logctl topic alter {name} --replication-factor {factor}`{setting}"
+        setting = (
+            f" and `logctl config set --topic {name} min.insync.replicas={least}`"
+            if least and int(least) <= factor
+            else ""
         )
+        commands = with_commands_for(
+            session.target, f"`logctl topic alter {name} --replication-factor {factor}`{setting}"
+        )
+        yield f"topic {name} keeps its replication factor {topic.replication_factor}; after the restore, run {commands}"
     own = unmarked(topic.configs or {})
     if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:
         yield f"the saved settings replace {', '.join(lost)} of topic {name}; keep a value with --config NAME=VALUE"

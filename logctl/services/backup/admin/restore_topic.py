@@ -154,7 +154,7 @@ class TopicPlanner:
             refuse_producers(session, existing, self._content.partition_count, protection)
         if existing and is_taken_over:
             changes = {} if is_unfinished(existing, self._ledger) else final_changes(arguments)
-            self._warnings += in_place_warnings(existing, self.saved, changes)
+            self._warnings += in_place_warnings(session, existing, self.saved, changes)
         elif existing:
             self._warnings += _other_settings(existing, topic["configs"])
         if is_taken_over or not existing:
