@@ -118,14 +118,15 @@ class QueryCommands(Commands):
         self,
         query: str,
         *,
-        from_: Literal["earliest", "committed", "latest"],
+        from_: Literal["earliest", "committed", "latest", "state"],
     ) -> Plan:
-        """Start a failed or paused query again, with empty state and a new id.
+        """Start a failed or paused query again, with a new id.
 
         Returns the plan of `logctl sql query restart`; its `apply()` makes the change.
 
         Args:
             query: The id of the query, or the name of the stream or table that the query writes to.
-            from_: The offsets at which the query starts reading its input streams: earliest, committed or latest.
+            from_: Where the query starts reading: with empty state at the earliest, committed or latest offsets, or
+                with its saved state at the committed offsets.
         """
         return self._change("query restart", locals())

@@ -28,14 +28,17 @@ from logctl.services.mirror.admin.connector_effects import (
 )
 from logctl.services.sql.admin.definitions.new_queries import record_ranges
 from logctl.services.sql.admin.definitions.store import read_definitions
-from logctl.services.sql.admin.queries.positions import committed_offsets
+from logctl.services.sql.admin.queries.positions import committed_offsets, has_saved_state
 from logctl.services.sql.admin.queries.recomputing import input_histories, recovery_advice
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.input_history import InputHistory
-from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
+from logctl.services.sql.model.mirrored import restart_start
+from logctl.services.sql.model.saved_state import saved_state
+from logctl.services.sql.model.status import STATUS_TOPIC
 
 _PIPELINE_PARTS: Final = {
     "sql definitions": "the SQL queries",
+    "sql changelog": "the queries' state",
     "config": "the connectors",
     "offset": "the offsets of source connectors",
 }
@@ -72,7 +75,7 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
 def service_topic_warnings(
     session: Session, topics: Mapping[str, SavedTopic], command: Callable[[Sequence[str]], str]
 ) -> Iterator[str]:
-    """Yield at most four warnings about the topics that a restore leaves out, because they hold a service's state.
+    """Yield at most three warnings about the topics that a restore leaves out, because they hold a service's state.
     `command` returns the command that restores the given topics with this restore's options."""
     reasons = {name: topic["service"] for name, topic in topics.items()}
     roles = {name: role for name, topic in topics.items() if (role := _lacking_role(session, name, topic))}
@@ -85,15 +88,12 @@ def service_topic_warnings(
             f"again{counting}. After this restore, and before you apply SQL scripts or start a Connect worker, run "
             f"`{command(list(roles))}`"
         )
-    of_queries = [name for name in reasons if name == STATUS_TOPIC or name.startswith(CHANGELOG_PREFIX)]
-    if of_queries:
-        yield f"left out, because SQL queries start without state after a restore: {join_names(of_queries, 5)}"
     if RULES_TOPIC in reasons:
         yield (
             "the team's journal and rules are not restored; on a new cluster, run `logctl audit share --rules FILE`, "
             "and adopt hotfixes in the state files before a job runs"
         )
-    others = [name for name in reasons if name not in (RULES_TOPIC, *of_queries, *roles)]
+    others = [name for name in reasons if name not in (RULES_TOPIC, STATUS_TOPIC, *roles)]
     if len(others) == 1:
         yield f"topic {others[0]} is restored only with --topic {others[0]}: {reasons[others[0]]}"
     elif others:
@@ -109,7 +109,7 @@ def _has_queries(session: Session) -> bool:
 
 
 def _lacking_role(session: Session, name: str, topic: SavedTopic) -> str | None:
-    """Return the role of a saved topic that holds queries or connectors, unless the cluster still has that topic."""
+    """Return the role of a saved topic that is in _PIPELINE_PARTS, unless the cluster still has that topic."""
     role = _saved_role(name, topic)
     if role not in _PIPELINE_PARTS or not any(extents_of([topic])):
         return None
@@ -193,14 +193,32 @@ def _query_warnings(
         reread = (name for name in streams & (other_topics(query) | topics.keys()) if not has_group(query, name))
         return not (any(map(has_records, reread)) and has_records(query.sink.topic))
 
+    def has_state(query: QueryDefinition) -> bool:
+        """Return whether all inputs are replaced, and a changelog belongs to their offsets."""
+        is_replaced = set(query.input_topics) <= other_topics(query) | topics.keys()
+        return is_replaced and has_records(query.changelog_topic) and _offsets_name_state(session, query, topics)
+
     changed = set(topics).union(*map(other_topics, queries if DEFINITIONS_TOPIC in topics else ()))
     if failing := [query for query in queries if any(topic in changed for _, topic in query.topic_rights)]:
         histories = input_histories(session, queries) | {name: _history(topic) for name, topic in topics.items()}
-        advice = recovery_advice(failing, queries, histories, has_offsets, "after the restore")
+        starts = {
+            query.id: restart_start(query, has_moved_offsets=has_offsets(query), has_state=has_state(query))
+            for query in failing
+        }
+        advice = recovery_advice(failing, queries, histories, starts, "after the restore")
         yield (
             f"these SQL queries will fail, because a query cannot continue on a restored topic: "
             f"{', '.join(query.id for query in failing)}; {with_commands_for(session.target, advice)}"
         )
+
+
+def _offsets_name_state(session: Session, query: QueryDefinition, topics: Mapping[str, SavedTopic]) -> bool:
+    """Return whether the query's offsets name a saved state once these topics are restored."""
+    head = min(query.input_topics)
+    if head not in topics:
+        return has_saved_state(session.cluster, query, session.deadline)
+    group = topics[head]["groups"].get(query.group_id)
+    return group is not None and any(saved_state(query, metadata) for _, _, metadata in group["offsets"])
 
 
 def _history(topic: SavedTopic) -> InputHistory:

@@ -27,7 +27,7 @@ def _last_point(points: Sequence[Point], name: str) -> Point | None:
 
 
 def _last_needed_point(points: Sequence[Point], name: str) -> Point | None:
-    """Return the topic's last point, or None for a changelog: the SQL service deletes it, and no restore needs it."""
+    """Return the topic's last point, or None for a changelog: the SQL service deletes it with its query."""
     return None if name.startswith(CHANGELOG_PREFIX) else _last_point(points, name)
 
 

@@ -35,6 +35,7 @@ from logctl.services.backup.admin.successors import ReplaceCommand, namesake_war
 from logctl.services.backup.model.points import Point, PointIndex, SavedTopic, point_time_ms
 from logctl.services.backup.model.selection import TopicSource, around, existing_topics, namesakes, source_of
 from logctl.services.backup.model.store import BackupStore
+from logctl.services.sql.model.status import CHANGELOG_PREFIX
 from logctl.tier.store import ObjectDamaged, StoreFault
 
 _LIST_HINT: Final = "`logctl backup list -o wide` shows the points and their topics"
@@ -125,7 +126,8 @@ class RestoreRequest(NamedTuple):
         refused: dict[str, LogctlError] = {}
         of_services: dict[str, SavedTopic] = {}
         needed_bytes = 0
-        for source in sorted(sources, key=lambda source: source["base"]):
+        # The SQL service deletes a changelog that arrives before its query's definition.
+        for source in sorted(sources, key=lambda one: (one["topic"].startswith(CHANGELOG_PREFIX), one["base"])):
             name = source["topic"]
             try:
                 planner = TopicPlanner(session, store, source, self.options, replaces=self.replace)

@@ -34,6 +34,7 @@ from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_copy import RestoredPartition
 from logctl.services.backup.admin.restore_target import raise_first
 from logctl.services.backup.model.points import SavedGroup, SavedTopic
+from logctl.services.sql.model.status import query_of_group
 from logctl.wire.closed_topics import is_restoring
 
 _WAITING_KINDS: Final = (CLASSIC, CONSUMER)
@@ -159,7 +160,8 @@ def move_groups(
                 if not overwrites:
                     continue
                 early.add(name)
-            kept = metadata if partitions[number].keeps_distances(offset) else ""
+            is_checkpoint = query_of_group(name) is not None  # names the query's state, and lists no records
+            kept = metadata if is_checkpoint or partitions[number].keeps_distances(offset) else ""
             if kept != metadata:
                 without_metadata.add(name)
             wanted.setdefault(name, {})[place] = OffsetAndMetadata(partitions[number].new_offset(offset), kept)

@@ -116,7 +116,7 @@ def terminate(
 
 
 @change(
-    actions="definition.edit definition.submit_job definition.stop_job",
+    actions="definition.edit definition.submit_job definition.stop_job definition.transfer_state",
     risk=Risk.DESTRUCTIVE,
     example={"query": "totals", "start": "earliest"},
 )
@@ -126,19 +126,20 @@ def restart(
     ],
     *,
     start: Annotated[
-        Literal["earliest", "committed", "latest"],
+        Literal["earliest", "committed", "latest", "state"],
         Argument(
-            "The offsets at which the query starts reading its input streams: earliest, committed or latest.",
+            "Where the query starts reading: with empty state at the earliest, committed or latest offsets, or with "
+            "its saved state at the committed offsets.",
             option="--from",
             missing="the option --from is required: it sets where the restarted query starts reading",
-            missing_hint="add --from earliest, --from committed or --from latest",
+            missing_hint="add --from earliest, --from committed, --from latest or --from state",
         ),
     ],
 ) -> Unresolved:
-    """Start a failed or paused query again, with empty state and a new id.
+    """Start a failed or paused query again, with a new id.
 
-    Use this when a query has stopped because its state cannot be rebuilt. The results so far stay in the query's
-    topic. Tables are always read from their beginning.
+    Use this after a failover or a restore, or when a query's state cannot be rebuilt. The results so far stay in the
+    query's topic. Without --from state, the state is empty, and tables are read from their beginning.
     """
     from logctl.services.sql.admin.definitions.control import RestartQuery
 

@@ -34,6 +34,21 @@ QueryEngine = Literal["logctl", "flink"]
 _Value = TypeVar("_Value")
 
 
+class InheritedState(NamedTuple):
+    """The state that a restarted query takes over: the entries of these steps in the changelog of query `query_id`.
+    `generation`: how often this state has been taken over, this time included."""
+
+    query_id: str
+    first_step: int
+    last_step: int
+    digest: str
+    generation: int
+
+    @property
+    def changelog_topic(self) -> str:
+        return CHANGELOG_PREFIX + self.query_id
+
+
 class QueryDefinition(NamedTuple):
     """A continuous query. Under one `id` only `is_paused` and `flink_job_id` change, and the statement of a stream
     without state. No later query gets the same `id`, which consists of ASCII letters, digits and underscores.
@@ -70,6 +85,7 @@ class QueryDefinition(NamedTuple):
     idle_wait_ms: int | None = None
     foreign_ends: tuple[int, ...] | None = None
     joins_event_times: bool = False
+    inherited: InheritedState | None = None
 
     def is_merging(self, *, has_readers: bool) -> bool:
         """Return whether steps merge updates. A query of an earlier version does so until a query reads its result."""
@@ -236,7 +252,7 @@ def relation_document(relation: SqlRelation) -> dict[str, Any]:
 
 
 def query_document(query: QueryDefinition) -> dict[str, Any]:
-    return {
+    document = {
         **query._asdict(),
         "inputs": [relation_document(relation) for relation in query.inputs],
         "sink": relation_document(query.sink),
@@ -244,6 +260,11 @@ def query_document(query: QueryDefinition) -> dict[str, Any]:
         "topic_ids": dict(query.topic_ids),
         "foreign_ends": None if query.foreign_ends is None else list(query.foreign_ends),
     }
+    if query.inherited is None:
+        del document["inherited"]  # tokens have a checksum of the record, as earlier releases wrote it
+    else:
+        document["inherited"] = query.inherited._asdict()
+    return document
 
 
 def relation_from(document: Any) -> SqlRelation:
@@ -313,6 +334,19 @@ def query_from(document: Any) -> QueryDefinition:
         _optional(document, "idle_wait_ms", int),
         _foreign_ends(document),
         _optional(document, "joins_event_times", bool) or False,
+        _inherited_state(_optional(document, "inherited", dict)),
+    )
+
+
+def _inherited_state(document: Any) -> InheritedState | None:
+    if document is None:
+        return None
+    return InheritedState(
+        query_id=_field(document, "query_id", str),
+        first_step=_field(document, "first_step", int),
+        last_step=_field(document, "last_step", int),
+        digest=_field(document, "digest", str),
+        generation=_field(document, "generation", int),
     )
 
 

@@ -2,10 +2,11 @@
 
 Theory of operation
 -------------------
-A mirror copies a query's inputs, results and definition, and translates the offsets of its group. The query's state
-holds offsets and topic ids of one cluster, and is not carried over. On the target the copied definition therefore
-fails, and the operator restarts the query. A stream continues at the translated offsets. A table is computed again,
-which replaces its rows. After a lost source the offsets do not match the results, so all results are computed again.
+A mirror copies a query's inputs, results and definition, and translates the offsets of its group. The definition holds
+the topic ids of one cluster, so it fails on the target, and the operator restarts the query. The new query continues at
+the translated offsets, and takes the old query's state over (saved_state.py). A table without a saved state is computed
+again, which replaces its rows. After a lost source the offsets do not match the results, and the state is out of reach,
+so all results are computed again.
 
 A query that belongs to the target, such as the original query after a failback, must not read copied input whose
 results were copied too. That query waits while the mirror runs, and fails once the mirror has failed over. A query
@@ -83,21 +84,23 @@ def doubling_problem(query: QueryDefinition, mirror: LocalCopies) -> str:
     )
 
 
-def restart_start(query: QueryDefinition, *, has_moved_offsets: bool) -> str:
-    """Return the value of --from that continues the query without a second result for a stream's record."""
+def restart_start(query: QueryDefinition, *, has_moved_offsets: bool, has_state: bool = False) -> str:
+    """Return the value of --from that continues the query without a second result for a stream's record. `has_state`:
+    a saved state belongs to the offsets."""
+    if has_moved_offsets and has_state:
+        return "state"
     if query.sink.kind == "TABLE":
         return "earliest"
     return "committed" if has_moved_offsets and query.engine == "logctl" else "latest"
 
 
-def restart_command(query: QueryDefinition, *, has_moved_offsets: bool) -> str:
-    """Return the command that restarts the query from its `restart_start`."""
-    return f"`logctl sql query restart {query.id} --from {restart_start(query, has_moved_offsets=has_moved_offsets)}`"
+def restart_command(query: QueryDefinition, start: str) -> str:
+    return f"`logctl sql query restart {query.id} --from {start}`"
 
 
 def skipping_advice(query: QueryDefinition) -> str:
     """Return the remedy for a query whose unread input already has results."""
-    command = restart_command(query, has_moved_offsets=False)
+    command = restart_command(query, restart_start(query, has_moved_offsets=False))
     if query.sink.kind == "TABLE":
         return f"run {command}, which computes the table's rows again"
     return f"run {command} before the producers start, which skips the unread records"

@@ -24,6 +24,8 @@ EARLIER_SERVICE: Final = (
     "the SQL service is of an earlier release, which cannot run the queries that this logctl defines"
 )
 UPGRADE_SERVICE: Final = "upgrade logctl for every instance of the SQL service, and restart the instances"
+INHERITS_STATE: Final = "inherits_state"
+"""A field of each status record, which services before release 0.8.0 lack."""
 _VERSION: Final = 1
 
 QueryState = Literal["starting", "rebuilding", "running", "waiting", "paused", "failed", "stopped"]
@@ -104,7 +106,7 @@ class QueryStatus(NamedTuple):
 
 def status_record(status: QueryStatus) -> tuple[bytes, bytes]:
     """Key and value."""
-    return status.id.encode(), json.dumps({"version": _VERSION, **status._asdict()}).encode()
+    return status.id.encode(), json.dumps({"version": _VERSION, INHERITS_STATE: True, **status._asdict()}).encode()
 
 
 def parse_status(value: bytes | None) -> QueryStatus | None:

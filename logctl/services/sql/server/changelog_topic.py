@@ -9,9 +9,7 @@ changelog when the topic has lost records. Only a restore depends on the topic.
 
 from __future__ import annotations
 
-import hashlib
-import json
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator
 from contextlib import closing, suppress
 from pathlib import Path
 from shlex import quote
@@ -28,8 +26,15 @@ from logctl.client.positions import Range, ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.client.topic_table import create_table
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
-from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogSpan, next_digest
+from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogSpan
 from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.saved_state import (
+    CHANGELOG_SETTINGS,
+    EntriesMissing,
+    digest_seed,
+    joined_entries,
+    next_digest,
+)
 from logctl.services.sql.model.status import BROKER_TIME, CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, changelog_grant
 from logctl.services.sql.server.commits import TIMEOUT_S
 from logctl.services.sql.server.problems import QueryProblem, StateLost
@@ -37,7 +42,6 @@ from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 from logctl.wire.records import NewRecord
 
-_SETTINGS: Final = {"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 _PREFERRED: Final = BROKER_TIME | {"segment.bytes": str(32 << 20)}
 """Brokers free the space of deleted records a segment at a time."""
 _OPERATION_BITS: Final = {"read": 3, "write": 4, "describe-configs": 10, "delete": 6}
@@ -50,15 +54,17 @@ _UNPROTECTED: Final = "the query's state is not saved in the cluster, and may no
 
 
 class ChangelogTopic:
-    """After `check`, `topic_id` is None if the topic cannot be used, and `problem` says what an operator should fix."""
+    """After `check`, `topic_id` is None if the topic cannot be used, and `problem` says what an operator should fix.
+    `owner_id`: the id of the query that has written the changelog, if that is a predecessor of `query`."""
 
-    def __init__(self, cluster: Cluster, query: QueryDefinition, lifetime: Deadline) -> None:
-        self.name = query.changelog_topic
+    def __init__(
+        self, cluster: Cluster, query: QueryDefinition, lifetime: Deadline, owner_id: str | None = None
+    ) -> None:
+        owner_id = owner_id or query.id
+        self.name = CHANGELOG_PREFIX + owner_id
         self.topic_id: str | None = None
         self.problem: QueryProblem | None = None
-        definition = json.dumps([query.id, query.statement, query.input_topics, query.sink.topic])
-        self.seed = hashlib.sha256(definition.encode()).hexdigest()
-        """Begins each digest, so that no other definition can restore this state."""
+        self.seed = digest_seed(owner_id, query)
         self._cluster = cluster
         self._query = query
         self._lifetime = lifetime
@@ -110,11 +116,11 @@ class ChangelogTopic:
         [sink] = self._cluster.refresh(self._deadline(), (self._query.sink.topic,)).topics
         replicas = min((len(partition.replica_nodes) for partition in sink.partitions), default=1)
         try:
-            create_table(self._cluster, self.name, self._deadline(), _SETTINGS, replicas, _PREFERRED)
+            create_table(self._cluster, self.name, self._deadline(), CHANGELOG_SETTINGS, replicas, _PREFERRED)
         except AccessDenied:
             raise
         except (OperationFailed, UsageError) as error:
-            configs = " ".join(f"--config {name}={value}" for name, value in (_SETTINGS | BROKER_TIME).items())
+            configs = " ".join(f"--config {name}={value}" for name, value in (CHANGELOG_SETTINGS | BROKER_TIME).items())
             advice = f"create the topic: `logctl topic create {self.name} --partitions 1 {configs}`"
             self.problem = QueryProblem(f"{_UNPROTECTED}: {error.message}", advice)
             return None
@@ -123,14 +129,14 @@ class ChangelogTopic:
         return topic_id
 
     def _check_settings(self) -> None:
-        names = (*_SETTINGS, "max.message.bytes")
+        names = (*CHANGELOG_SETTINGS, "max.message.bytes")
         configs = describe_settings(self._cluster, Entity("topic", self.name), self._deadline(), names)
         values = {config.name: config.value for config in configs if config.value is not None}
         limit_bytes = int(values.get("max.message.bytes", 2 * _PART_BYTES))
         self._part_bytes = max(1, min(_PART_BYTES, limit_bytes - _RECORD_OVERHEAD_BYTES))
-        if wrong := [name for name, value in _SETTINGS.items() if values.get(name, value) != value]:
+        if wrong := [name for name, value in CHANGELOG_SETTINGS.items() if values.get(name, value) != value]:
             present = " and ".join(f"{name}={values[name]}" for name in wrong)
-            wanted = " ".join(f"--config {name}={_SETTINGS[name]}" for name in wrong)
+            wanted = " ".join(f"--config {name}={CHANGELOG_SETTINGS[name]}" for name in wrong)
             self.problem = QueryProblem(
                 f"the query's changelog topic {self.name} has {present}, and may lose state or grow without limit",
                 f"run `logctl topic alter {self.name} {wanted}`",
@@ -187,22 +193,29 @@ class ChangelogTopic:
 
     # -- reading it back ---------------------------------------------------------------------------------------------
 
-    def download(self, topic_id: str, span: ChangelogSpan, last_step: int, file: Path) -> Callable[[], Iterator[bytes]]:
+    def download(
+        self, topic_id: str | None, span: ChangelogSpan, last_step: int, file: Path
+    ) -> Callable[[], Iterator[bytes]]:
         """Write the span's entries to `file` and verify them. Returns a function that reads the entries from the file.
+        Without a `topic_id`, the topic may be a copy, and is read from its beginning.
+
         Raises StateLost, and OperationFailed for a missing right."""
         try:
             current_id = self._current_id(self._deadline())
             if current_id is None:
                 raise StateLost(f"its changelog topic {self.name} does not exist", is_final=False)
-            if current_id != topic_id:
+            if topic_id not in (None, current_id):
                 raise self.damaged("the topic was deleted and created again")
-            digest, sizes = self.seed, []
-            with file.open("wb") as output:
-                for entry in self._entries(span, last_step):
+            held, digest, sizes = self.offsets(), self.seed, []
+            records = self._records(span.offset if topic_id else held.first, held.end)
+            with file.open("wb") as output, closing(records):
+                for entry in joined_entries(records, span.step, last_step):
                     digest = next_digest(digest, entry)
                     sizes.append(output.write(entry))
         except (OffsetsGone, UnreadableBatch) as error:
             raise self.damaged(error.message) from None
+        except EntriesMissing as error:
+            raise self.damaged(str(error)) from None
         except AccessDenied:
             text, advice, _ = self._missing_rights("the query's state cannot be restored", ["read"])
             raise OperationFailed(text, advice) from None
@@ -217,24 +230,13 @@ class ChangelogTopic:
 
         return read_entries
 
-    def _entries(self, span: ChangelogSpan, last_step: int) -> Iterator[bytes]:
-        """Yield the entries in order. Records with any other key are passed over."""
-        step, parts, end = span.step, list[bytes](), self.offsets().end
-        with closing(ChunkReader(self._cluster, {(self.name, 0): (span.offset, end)}, timeout_s=TIMEOUT_S)) as reader:
+    def _records(self, first: int, end: int) -> Generator[tuple[bytes | None, bytes | None]]:
+        """Yield the keys and values between these offsets."""
+        with closing(ChunkReader(self._cluster, {(self.name, 0): (first, end)}, timeout_s=TIMEOUT_S)) as reader:
             while not reader.is_finished:
                 self._stop_if_cancelled()
                 for _, chunk in reader.poll(_POLL_S):
-                    for key, value in zip(chunk.keys.to_list(), chunk.values.to_list(), strict=True):
-                        part, _, count = (key or b"").partition(b"/")
-                        if part != b"%d:%d" % (step, len(parts) + 1):
-                            continue
-                        parts.append(value or b"")
-                        if count == b"%d" % len(parts):
-                            yield b"".join(parts)
-                            if step == last_step:
-                                return
-                            step, parts = step + 1, []
-        raise self.damaged(f"the records of step {step} are missing")
+                    yield from zip(chunk.keys.to_list(), chunk.values.to_list(), strict=True)
 
     def _stop_if_cancelled(self) -> None:
         if self._lifetime.cancelled:

@@ -23,9 +23,9 @@ from logctl.client.positions import TopicPartition, ranges
 from logctl.client.producing.transaction_errors import TransactionAbortable
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogWriter
+from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogSpan, ChangelogWriter
 from logctl.services.sql.model.continuous.changelog_entries import StateMismatch, restore_state
-from logctl.services.sql.model.continuous.event_time import NO_TIME
+from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
 from logctl.services.sql.model.continuous.ordered_reader import OrderedReader
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepResult
 from logctl.services.sql.model.continuous.replay import StateFingerprints, highest_stream_time_ms
@@ -179,7 +179,7 @@ class QueryRun:
                 "query cannot continue without repeating or losing results"
             )
         if recovery is QueryRecovery.START:
-            self._start(store, self._partitions)
+            self._start(store, self._partitions, announce)
         elif recovery is QueryRecovery.REBUILD:
             assert committed is not None
             self._recover(store, committed, announce)
@@ -205,15 +205,20 @@ class QueryRun:
         store.outbox.clear()
 
     def _open_pipeline(self, store: QueryStore) -> None:
-        self._pipeline = QueryPipeline(store.database, self._plan, self._schemas, created_ms=self._query.created_ms)
+        query = self._query
+        generation = query.inherited.generation if query.inherited else 0
+        self._pipeline = QueryPipeline(
+            store.database, self._plan, self._schemas, created_ms=query.created_ms, generation=generation
+        )
         self._writer = ChangelogWriter(store.database, self._pipeline.state_changes)
         self._has_state = bool(self._pipeline.state_changes.tables)
         self._fingerprints: StateFingerprints | None = None
         if self.checkpoint.fingerprint is not None and self._has_state:
             self._fingerprints = StateFingerprints(store.database, self._plan)
 
-    def _start(self, store: QueryStore, partitions: Sequence[TopicPartition]) -> None:
-        """Compaction may move the first offset of a table, which is no loss before anything was read."""
+    def _start(self, store: QueryStore, partitions: Sequence[TopicPartition], announce: Announce) -> None:
+        """Make the first checkpoint. Compaction may move the first offset of a table, which is no loss before anything
+        was read."""
         starts = {partition: self._query.start_offset(*partition) for partition in partitions}
         streams = {relation.topic for relation in self._plan.inputs if relation.kind == "STREAM"}
         tables = [partition for partition in partitions if partition[0] not in streams]
@@ -223,9 +228,34 @@ class QueryRun:
         self.checkpoint = QueryCheckpoint(
             progress, self._committer.sink_id(), new_token(), sink_partitions=self._query.sink_partitions
         )
+        self._begin_state(store, announce)
+        store.save(self.checkpoint)
+
+    def _begin_state(self, store: QueryStore, announce: Announce) -> None:
+        """Replace the local state with that of a query that has read nothing: the inherited state, or else no rows."""
+        inherited = self._query.inherited
+        if inherited is None:
+            store.discard()
+            self._open_pipeline(store)
+            return
+        topic = ChangelogTopic(self._cluster, self._query, self._lifetime, inherited.query_id)
+        announce("rebuilding", f"loading the state of query {inherited.query_id} from topic {topic.name}")
+        self._restore(store, topic, None, ChangelogSpan(0, inherited.first_step, inherited.digest), inherited.last_step)
+        watermark_ms = EventTime.load(store.database).watermark_ms
+        self.checkpoint = self.checkpoint._replace(watermark_ms=None if watermark_ms == NO_TIME else watermark_ms)
+
+    def _restore(
+        self, store: QueryStore, topic: ChangelogTopic, topic_id: str | None, span: ChangelogSpan, last_step: int
+    ) -> None:
+        """Replace the local state with the state in a changelog. Raises StateLost."""
+        entries = topic.download(topic_id, span, last_step, store.download)
         store.discard()
         self._open_pipeline(store)
-        store.save(self.checkpoint)
+        try:
+            restore_state(store.database, self._pipeline.state_changes, entries, span.step)
+        except StateMismatch as error:
+            raise topic.damaged(str(error)) from None
+        store.download.unlink()
 
     def _recover(self, store: QueryStore, committed: QueryCheckpoint, announce: Announce) -> None:
         """Replace a state that is missing or outdated. The database has no checkpoint until it is complete, so an
@@ -235,14 +265,10 @@ class QueryRun:
         if position is not None and position.complete is not None:
             self.checkpoint = committed
             announce("rebuilding", f"{_OUTDATED}; restoring it from topic {self._changelog.name}")
-            entries = self._changelog.download(position.topic_id, position.complete, committed.step, store.download)
-            store.discard()
-            self._open_pipeline(store)
-            try:
-                restore_state(store.database, self._pipeline.state_changes, entries, position.complete.step)
-            except StateMismatch as error:
-                raise self._changelog.damaged(str(error)) from None
-            store.download.unlink()
+            self._restore(store, self._changelog, position.topic_id, position.complete, committed.step)
+        elif self._query.inherited is not None and not committed.totals.read:
+            self.checkpoint = committed._replace(changelog=None)
+            self._begin_state(store, announce)
         else:
             self.checkpoint = committed._replace(changelog=None)  # rebuilt rows get other ids
             self._open_pipeline(store)

@@ -35,6 +35,7 @@ _RETRY_S: Final = 0.5
 _STOP_S: Final = 40.0
 """For the steps that are running."""
 _SWEEP_S: Final = 3600.0
+_INHERITANCE_SWEEP_S: Final = 10.0
 """Between searches for changelogs that are left over, while no definition changes."""
 _RIGHTS: Final = {
     "TOPIC_AUTHORIZATION_FAILED": f"Read and DescribeConfigs on the topics {DEFINITIONS_TOPIC} and {STATUS_TOPIC}, "
@@ -246,7 +247,8 @@ class QuerySupervisor:
     def _sweep_changelogs(self, defined: DefinedQueries) -> None:
         """Delete the changelogs of ended queries. The topics are listed before the definitions are found to be current,
         so no topic belongs to a query that is too new to be known."""
-        known = {*defined.queries, *defined.unreadable, *self._workers}
+        inherited = self._unsaved_inheritances(defined)
+        known = {*defined.queries, *defined.unreadable, *self._workers, *inherited}
         ended, refusals = changelog_query_ids(self._cluster, self._deadline()) - known, []
         if ended:
             if (
@@ -257,7 +259,13 @@ class QuerySupervisor:
             refusals = delete_changelogs(self._cluster, ended, self._deadline())
         for error in refusals:
             self._service.log("changelog", f"The changelog of a terminated query stays: {error.message}")
-        self._changelogs_sweep = Deadline(_SWEEP_S)
+        self._changelogs_sweep = Deadline(_INHERITANCE_SWEEP_S if inherited else _SWEEP_S)
+
+    def _unsaved_inheritances(self, defined: DefinedQueries) -> set[str]:
+        """Return the ids of the ended queries whose successors have not saved the inherited state yet."""
+        saved = {query_id for query_id, worker in self._workers.items() if worker.status.is_state_saved}
+        heirs = (query for query in defined.queries.values() if query.id not in saved)
+        return {query.inherited.query_id for query in heirs if query.inherited}
 
     def _delete_group(self, group: str) -> None:
         """Without the right to delete the group, its offsets expire."""

@@ -119,7 +119,7 @@ def test_a_playbook_applies_statements_once_and_sees_the_queries(operator, tmp_p
 
 def test_health_reports_stopped_queries(operator, monkeypatch) -> None:
     with monkeypatch.context() as patch:
-        patch.delattr(definition_store, "_committed_records")  # a cluster without definitions costs no read
+        patch.delattr(definition_store, "committed_records")  # a cluster without definitions costs no read
         assert "sql" not in operator.health()["checks"]
     operator.apply(ORDERS, TOTALS)
     operator.report("TOTALS", "running", late=3, failed_rows=2)

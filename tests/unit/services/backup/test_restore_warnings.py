@@ -25,9 +25,8 @@ def test_the_topics_of_services_share_their_warnings(monkeypatch):
     existing = {"kept-connect-configs": Mock(id_text="kept-connect-configs"), "positions": Mock(id_text="new")}
     monkeypatch.setattr(application_warnings, "existing_topic", lambda _, name: existing.get(name))
     monkeypatch.setattr(application_warnings, "read_definitions", lambda *_: Mock(queries={}))
-    connectors, state, others = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
-    assert connectors.endswith("run `connect-configs positions`")
-    assert "SQL queries start without state" in state
+    pipeline, others = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
+    assert pipeline.endswith(f"run `{' '.join(names[1:10])} connect-configs positions`")
     assert all(word in others for word in ("_schemas", "connect-status", "kept-connect-configs", "--topic"))
 
 

@@ -31,6 +31,7 @@ from logctl.services.sql.admin.definitions.rules import (
     apply_edit,
     label,
 )
+from logctl.services.sql.admin.definitions.state_transfer import transfer_state
 from logctl.services.sql.admin.definitions.store import WRITER_ID, read_definitions, update_definitions
 from logctl.services.sql.admin.queries.rights import refuse_author_without_rights, revoke_unused
 from logctl.services.sql.model.definitions import (
@@ -189,5 +190,16 @@ PAUSE: Final = action("definition.pause")(partial(_set_paused, True))
 RESUME: Final = action("definition.resume")(partial(_set_paused, False))
 
 DEFINITION_KIND: Final = ResourceKind(
-    "definition", actions=(PAUSE, RESUME, _check_rights, delete_results, _edit, revoke_unused, _submit_job, _stop_job)
+    "definition",
+    actions=(
+        PAUSE,
+        RESUME,
+        _check_rights,
+        delete_results,
+        transfer_state,
+        _edit,
+        revoke_unused,
+        _submit_job,
+        _stop_job,
+    ),
 )

@@ -28,13 +28,20 @@ from logctl.services.sql.admin.definitions.plans import (
     submit_plan,
 )
 from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
+from logctl.services.sql.admin.definitions.state_transfer import WITHOUT_STATE, transfer_plan
 from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
 from logctl.services.sql.admin.queries.mirror_advice import MirroredQueries
-from logctl.services.sql.admin.queries.positions import committed_offsets, kept_sink_partitions
+from logctl.services.sql.admin.queries.positions import checkpoint_text, committed_offsets, kept_sink_partitions
 from logctl.services.sql.admin.queries.recomputing import input_histories
 from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.definitions import (
+    DEFINITIONS_TOPIC,
+    RELATION_PREFIX,
+    InheritedState,
+    QueryDefinition,
+    SqlDefinitions,
+)
 from logctl.services.sql.model.input_history import result_changes
 from logctl.services.sql.model.ksql.statements import DropStatement
 from logctl.services.sql.model.mirrored import (
@@ -44,6 +51,8 @@ from logctl.services.sql.model.mirrored import (
     origin_mirror,
     skipping_advice,
 )
+from logctl.services.sql.model.saved_state import needs_state, saved_state
+from logctl.services.sql.model.status import INHERITS_STATE, UPGRADE_SERVICE
 
 
 class DropRelation(NamedTuple):
@@ -171,8 +180,8 @@ class TerminateQueries(NamedTuple):
 
 
 class RestartQuery(NamedTuple):
-    """Replaces a query by a query with the same statement, a new id and no state. A table's keys keep their
-    partitions."""
+    """Replaces a query by a query with the same statement and a new id. Only `--from state` keeps the state. A
+    table's keys keep their partitions."""
 
     word: str
     start: QueryStart
@@ -195,9 +204,12 @@ class RestartQuery(NamedTuple):
         sink_topic = new_queries.existing_topic(session, old.sink.topic)
         topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
         offsets = new_queries.start_offsets(session, old.inputs, topics, from_end=self.start == "latest")
-        warnings = [_consequence(old, self.start)]
-        if self.start == "committed":
-            offsets, lost = _after_commits(session, old, topics, offsets, mirrored)
+        inherited = _inheritable_state(session, old, topics, mirrored) if self.start == "state" else None
+        warnings = [] if inherited else [_consequence(old, self.start)]
+        if self.start in ("committed", "state"):
+            reread = set() if inherited else new_queries.table_topics(old.inputs, is_skipping=True)
+            continued = {name: topic for name, topic in topics.items() if name not in reread}
+            offsets, lost = _after_commits(session, old, continued, offsets, mirrored)
             warnings += lost
         elif self.start == "earliest":
             warnings += _changed_results(session, old)
@@ -211,19 +223,24 @@ class RestartQuery(NamedTuple):
             flink_job_id=None,
             created_ms=now_ms(),
             sink_partitions=sink_partitions,
+            inherited=inherited,
         )
         edit = DefinitionEdit(new_queries=(new,), terminated_queries=(old.id,))
         apply_edit(deepcopy(definitions), edit)
         grant = grant_plan(session.cluster, [new], session.deadline)
-        plans = [*stop_plans(session, [old]), grant, edit_plan(edit, definitions)]
+        plans, notes = [*stop_plans(session, [old]), grant, edit_plan(edit, definitions)], []
+        if inherited:
+            copied = mirrored.copied(old)
+            plans.insert(0, transfer_plan(session, new, copied.mirror.mirror if copied else None))
+            notes.append(f"query {new.id} takes the state of query {old.id} over, and continues with the next record")
         plans += [submit_plan(new)] if new.engine == "flink" else []
         warnings += new_queries.service_warnings(session, [new])
-        return PlannedStatement(sequence_of(f"restart query {old.id}", plans, (), warnings))
+        return PlannedStatement(sequence_of(f"restart query {old.id}", plans, notes, warnings))
 
     def _refuse_running(self, session: Session, query: QueryDefinition) -> None:
         """A step that the old query commits after this plan would repeat or overwrite results of the new query."""
         if query.engine == "flink":
-            if self.start == "committed":
+            if self.start in ("committed", "state"):
                 raise UsageError(
                     f"query {query.id} cannot restart from its committed offsets: "
                     "the offsets that a Flink job commits may be behind its results, so records could be read twice",
@@ -249,8 +266,28 @@ def _refuse_mirrored_definition(session: Session, query: QueryDefinition, mirror
         )
 
 
-def _reads_one_stream(query: QueryDefinition) -> bool:
-    return sum(relation.kind == "STREAM" for relation in query.inputs) == 1
+def _inheritable_state(
+    session: Session, query: QueryDefinition, topics: Mapping[str, Topic], mirrored: MirroredQueries
+) -> InheritedState:
+    """Return the state that belongs to the query's committed offsets. Raises OperationFailed if there is none."""
+    problem = f"query {query.id} cannot restart with its state"
+    if not needs_state(query):
+        raise OperationFailed(f"query {query.id} has no state to keep", "restart the query with --from committed")
+    copied = mirrored.copied(query)
+    if copied and (copied.mirror.is_unfinished or copied.mirror.phase.is_source_lost):
+        raise OperationFailed(f"{problem}: {copied.problem}", with_commands_for(session.target, copied.advice))
+    ids = new_queries.topic_ids(topics)
+    replaced = [name for name in topics if query.topic_ids.get(name) != ids.get(name)]
+    if replaced and len(replaced) < len(topics):
+        raise OperationFailed(f"{problem}: of its inputs, only {join_names(replaced)} was replaced", WITHOUT_STATE)
+    committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
+    state = saved_state(query, checkpoint_text(session.cluster, query, session.deadline))
+    has_offsets = all(_has_fitting_offsets(session, topics[name], committed) for name in replaced)
+    if state is None or not has_offsets:
+        raise OperationFailed(f"{problem}: group {query.group_id} has no offsets with a saved state", WITHOUT_STATE)
+    if new_queries.has_earlier_service(session, INHERITS_STATE):
+        raise OperationFailed(f"{problem}: the SQL service is of an earlier release", UPGRADE_SERVICE)
+    return state
 
 
 def _consequence(query: QueryDefinition, start: QueryStart) -> str:
@@ -263,7 +300,7 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
             "the restarted query computes its results again from the records still in its input topics; "
             f"{sink} {effect}"
         )
-    if start == "committed" and query.sink.kind == "STREAM" and _reads_one_stream(query):
+    if start == "committed" and not needs_state(query):
         return f"the restarted query continues at its committed offsets, and writes after the old results in {sink}"
     skipped = "skips the records that it has not read yet, and " if start == "latest" else ""
     return (
@@ -305,7 +342,7 @@ def _has_moved_offsets(query: QueryDefinition, topic: str, mirrors: Sequence[Loc
     return True
 
 
-def _has_restored_offsets(session: Session, topic: Topic, committed: Mapping[TopicPartition, int]) -> bool:
+def _has_fitting_offsets(session: Session, topic: Topic, committed: Mapping[TopicPartition, int]) -> bool:
     """Return whether the group has offsets that fit a topic which was created again. A topic's deletion removes the
     offsets, and the service commits none in the new topic."""
     ends = [end for _, end in new_queries.record_ranges(session, topic)]
@@ -320,8 +357,8 @@ def _after_commits(
     firsts: dict[str, tuple[int, ...]],
     mirrored: MirroredQueries,
 ) -> tuple[dict[str, tuple[int, ...]], list[str]]:
-    """Return the offsets behind the last committed step, and warnings if results will be missing or doubled."""
-    whole = new_queries.table_topics(query.inputs, is_skipping=True)
+    """Return `firsts` with the offsets behind the last committed step in `topics`, and warnings if results will be
+    missing or doubled."""
     committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
     ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
     copied, remedy = mirrored.copied(query), None
@@ -331,10 +368,10 @@ def _after_commits(
     elif not copied and (mirror := competing_mirror(query, committed, mirrored.mirrors)) and not mirror.is_unfinished:
         advice = with_commands_for(session.target, skipping_advice(query))
         warnings.append(f"{doubling_problem(query, mirror)}; instead, {advice}")
-    for name in (name for name in topics if name not in whole):
+    for name in topics:
         starts = [query.start_offset(name, n) for n in range(len(firsts[name]))]
         if query.topic_ids.get(name) != ids.get(name) and not _has_moved_offsets(query, name, mirrored.mirrors, remedy):
-            if not _has_restored_offsets(session, topics[name], committed):
+            if not _has_fitting_offsets(session, topics[name], committed):
                 warnings.append(
                     f"topic {name} was deleted and created again, so the SQL query reads it from its beginning; if the "
                     f"topic was restored from a backup or copied by a mirror, {label(query.sink)} gets the earlier "

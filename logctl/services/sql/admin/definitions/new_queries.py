@@ -24,7 +24,7 @@ from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefini
 from logctl.services.sql.model.ksql.rules import QUERY_VERSION
 from logctl.services.sql.model.status import EARLIER_SERVICE, STATUS_TOPIC, UPGRADE_SERVICE
 
-QueryStart = Literal["earliest", "latest", "committed"]
+QueryStart = Literal["earliest", "latest", "committed", "state"]
 _NAME_IN_ID_MAX: Final = 40
 
 
@@ -106,10 +106,11 @@ def topic_ids(topics: Mapping[str, Topic]) -> dict[str, str]:
     return {name: topic.id_text for name, topic in topics.items() if any(topic.topic_id)}
 
 
-def has_earlier_service(session: Session) -> bool:
-    """Return whether the SQL service is seen to be too old for new queries. A service without queries is not seen."""
+def has_earlier_service(session: Session, field: str = "ungrouped") -> bool:
+    """Return whether the SQL service is seen to be too old to report this field. A service without the default field
+    cannot run new queries. A service without queries is not seen."""
     with suppress(AccessDenied):
-        return has_earlier_reporter(session.cluster, session.deadline)
+        return has_earlier_reporter(session.cluster, session.deadline, field)
     return False
 
 

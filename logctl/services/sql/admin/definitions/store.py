@@ -37,7 +37,7 @@ DefinitionRecords = Sequence[tuple[bytes, bytes | None]]
 def read_definitions(cluster: Cluster, deadline: Deadline) -> SqlDefinitions:
     """Empty on a cluster without the topic. Raises AccessDenied and the cluster's errors."""
     definitions = SqlDefinitions()
-    for record in _committed_records(cluster, DEFINITIONS_TOPIC, deadline):
+    for record in committed_records(cluster, DEFINITIONS_TOPIC, deadline):
         definitions.apply(record.key, record.value)
     return definitions
 
@@ -46,7 +46,7 @@ def read_statuses(cluster: Cluster, deadline: Deadline, since_ms: int | None = N
     """The last status of each query, by id. `since_ms`: read only the reports from this time on. Raises as
     `read_definitions`. A report's time is that of its record, which the service's clock does not set."""
     start = BEGINNING if since_ms is None else Position(PositionKind.TIME, since_ms)
-    latest = {record.key: record for record in _committed_records(cluster, STATUS_TOPIC, deadline, start)}
+    latest = {record.key: record for record in committed_records(cluster, STATUS_TOPIC, deadline, start)}
     return {
         status.id: status._replace(updated_ms=record.timestamp)
         for record in latest.values()
@@ -54,17 +54,18 @@ def read_statuses(cluster: Cluster, deadline: Deadline, since_ms: int | None = N
     }
 
 
-def has_earlier_reporter(cluster: Cluster, deadline: Deadline) -> bool:
-    """Return whether the newest status is from a running service of release 0.4.0 or earlier, which lacks a field."""
+def has_earlier_reporter(cluster: Cluster, deadline: Deadline, field: str) -> bool:
+    """Return whether the newest status is from a running service of an earlier release, which lacks this field."""
     start = Position(PositionKind.TIME, now_ms() - STALE_AFTER_MS)
-    values = [record.value for record in _committed_records(cluster, STATUS_TOPIC, deadline, start) if record.value]
+    values = [record.value for record in committed_records(cluster, STATUS_TOPIC, deadline, start) if record.value]
     status = parse_status(values[-1]) if values else None
-    return status is not None and status.state != "stopped" and "ungrouped" not in json.loads(values[-1])
+    return status is not None and status.state != "stopped" and field not in json.loads(values[-1])
 
 
-def _committed_records(
+def committed_records(
     cluster: Cluster, topic: str, deadline: Deadline, start: Position = BEGINNING
 ) -> Iterator[Record]:
+    """Yield the topic's records up to its present end; none if the topic does not exist."""
     [found] = cluster.refresh(deadline, (topic,)).topics
     if found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         return

@@ -19,11 +19,12 @@ from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.local_copies import local_copies
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.queries.mirror_advice import INEXACT_AFTER_LOSS, advice_after_loss
-from logctl.services.sql.admin.queries.positions import query_positions
+from logctl.services.sql.admin.queries.positions import has_saved_state, query_positions
 from logctl.services.sql.admin.queries.recomputing import input_histories, writers_first
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.input_history import result_changes
-from logctl.services.sql.model.mirrored import competing_mirror, restart_command, skipping_advice
+from logctl.services.sql.model.mirrored import competing_mirror, restart_command, restart_start, skipping_advice
+from logctl.services.sql.model.saved_state import needs_state
 from logctl.wire.primitives import uuid_text
 
 _NAMED_QUERIES: Final = 100
@@ -120,22 +121,27 @@ def _of_carried(
         advice = advice_after_loss(session, queries, all_queries, has_offsets)
         yield _warning("sql-inconsistent-results", queries, INEXACT_AFTER_LOSS, advice)
         return
-    commands = [restart_command(query, has_moved_offsets=has_offsets(query)) for query in queries]
+    starts = {
+        query.id: restart_start(
+            query, has_moved_offsets=has_offsets(query), has_state=has_saved_state(source, query, session.deadline)
+        )
+        for query in queries
+    }
+    commands = [restart_command(query, starts[query.id]) for query in queries]
     effect = "the definitions are copied, but no query runs on the target until it is restarted"
+    if "state" in starts.values():
+        effect += "; --from state reads the query's state from the source cluster, which must still be running"
     advice = f"after the failover and before the producers start, run on the target: {', '.join(commands)}"
     yield _warning("sql-restart-needed", queries, effect, advice)
-    if tables := [query for query in queries if query.sink.kind == "TABLE"]:
+    stateless = [query for query in queries if needs_state(query) and starts[query.id] != "state"]
+    if tables := [query for query in stateless if query.sink.kind == "TABLE"]:
         effect = "the restart computes each table again, so its readers get the rows again"
         histories = input_histories(session, tables, source)  # offsets in a new copy start at 0
         changes = [sentence for query in tables for sentence in result_changes(query, histories, query)]
         yield _warning("sql-tables-recomputed", tables, "; ".join((effect, *changes)), _SAVING if changes else "")
-    if joins := [query for query in queries if _joins_streams(query)]:
+    if joins := [query for query in stateless if query.sink.kind == "STREAM"]:
         effect = "the restarted join of streams does not pair a record from before the failover with a later record"
         yield _warning("sql-join-state-left", joins, effect, "")
-
-
-def _joins_streams(query: QueryDefinition) -> bool:
-    return query.sink.kind == "STREAM" and sum(relation.kind == "STREAM" for relation in query.inputs) > 1
 
 
 def _of_target(

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.services.mirror.model.local_copies import LocalCopies, local_copies
 from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.positions import has_saved_state
 from logctl.services.sql.admin.queries.recomputing import input_histories, recovery_advice, writers_first
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.mirrored import (
@@ -18,6 +19,7 @@ from logctl.services.sql.model.mirrored import (
     definitions_mirror,
     origin_mirror,
     restart_command,
+    restart_start,
 )
 from logctl.wire.primitives import uuid_text
 
@@ -44,8 +46,9 @@ def advice_after_loss(
     has_offsets: Callable[[QueryDefinition], bool],
 ) -> str:
     """Return the remedy for the `copied` queries of a lost source. `queries`: all queries of the cluster."""
+    starts = {query.id: restart_start(query, has_moved_offsets=has_offsets(query)) for query in copied}
     histories = input_histories(session, queries)
-    return recovery_advice(copied, queries, histories, has_offsets, "on the target after the failover")
+    return recovery_advice(copied, queries, histories, starts, "on the target after the failover")
 
 
 class MirroredQueries:
@@ -79,7 +82,8 @@ class MirroredQueries:
         if mirror.is_unfinished:
             return f"the query waits for the failover of mirror {mirror.mirror}, whose preview names the restart"
         if not mirror.phase.is_source_lost:
-            return f"run {restart_command(query, has_moved_offsets=True)}"
+            has_state = has_saved_state(self._session.cluster, query, self._session.deadline)
+            return f"run {restart_command(query, restart_start(query, has_moved_offsets=True, has_state=has_state))}"
         if mirror.mirror not in self._losses:
             self._losses[mirror.mirror] = self._loss_advice(mirror)
         return self._losses[mirror.mirror]

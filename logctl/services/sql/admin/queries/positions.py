@@ -17,6 +17,7 @@ from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.saved_state import needs_state, saved_state
 from logctl.wire.primitives import uuid_text
 
 _PATIENCE_S: Final = 5.0
@@ -51,6 +52,11 @@ def checkpoint_text(cluster: Cluster, query: QueryDefinition, deadline: Deadline
     cluster.refresh(deadline, query.input_topics)
     offsets = stable_offsets(cluster, query.group_id, [first], deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2)))
     return offsets[first].metadata if first in offsets else ""
+
+
+def has_saved_state(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> bool:
+    """Return whether the query needs its state, and its committed offsets name a complete changelog."""
+    return needs_state(query) and saved_state(query, checkpoint_text(cluster, query, deadline)) is not None
 
 
 def kept_sink_partitions(

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.positions import ranges
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.input_history import InputHistory, result_changes
-from logctl.services.sql.model.mirrored import restart_start
+from logctl.services.sql.model.mirrored import restart_command
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ _START_COSTS: Final = {
         "With --from committed, results are repeated or missing only as far as the offsets are older or newer than "
         "the results"
     ),
-    "earliest": "A table is computed again in either case, so its rows no longer count input that has expired",
+    "earliest": "With --from earliest, a table's rows no longer count input that has expired",
     "latest": "A query with --from latest has no offsets to continue at, and skips its unread records",
 }
 
@@ -61,26 +61,26 @@ def recovery_advice(
     failed: Sequence[QueryDefinition],
     queries: Sequence[QueryDefinition],
     histories: Mapping[str, InputHistory],
-    has_offsets: Callable[[QueryDefinition], bool],
+    starts: Mapping[str, str],
     when: str,
 ) -> str:
-    """Return the remedy for the `failed` ones among all `queries`. If computing again would change a stream's results,
-    the way that keeps them comes first. `has_offsets`: whether --from committed follows the existing results."""
+    """Return the remedy for the `failed` ones among all `queries`. `starts`: for each failed query, the --from that
+    keeps its results. That way comes first if it keeps a state, or if computing again changes a stream's results."""
     affected = _affected(failed, queries)
     changes = {query.id: list(result_changes(query, histories, query)) for query in affected}
     reasons = "; ".join(sentence for sentences in changes.values() for sentence in sentences)
     replacing = f"run {when}: {', '.join(recomputing_steps(failed, queries))}. {RECOMPUTING_COSTS}"
-    keeping = f"run {when}: {_keeping_steps(failed, has_offsets)}"
+    keeping = f"run {when}: {_keeping_steps(failed, starts)}"
     start = f"computing the results again can change them: {reasons}. To" if reasons else "to"
-    if any(changes[query.id] for query in affected if query.sink.kind == "STREAM"):
-        return f"{start} keep the existing results of streams, {keeping}. To replace the results instead, {replacing}"
+    changes_stream = any(changes[query.id] for query in affected if query.sink.kind == "STREAM")
+    if changes_stream or "state" in starts.values():
+        return f"{start} keep the existing results, {keeping}. To replace the results instead, {replacing}"
     return f"{start} replace the results, {replacing}. To keep the existing results instead, {keeping}"
 
 
-def _keeping_steps(failed: Sequence[QueryDefinition], has_offsets: Callable[[QueryDefinition], bool]) -> str:
+def _keeping_steps(failed: Sequence[QueryDefinition], starts: Mapping[str, str]) -> str:
     """Return the commands that restart the queries without emptying a topic, and what each kind of start costs."""
-    starts = {query.id: restart_start(query, has_moved_offsets=has_offsets(query)) for query in failed}
-    restarts = (f"`logctl sql query restart {query_id} --from {start}`" for query_id, start in starts.items())
+    restarts = (restart_command(query, starts[query.id]) for query in failed)
     costs = (cost for start, cost in _START_COSTS.items() if start in starts.values())
     return ". ".join((", ".join((*_pausing_steps(failed), *restarts)), *costs))
 
@@ -135,4 +135,4 @@ def recomputing_steps(
         yield f"`logctl topic trim {topic} --to-latest`"
     jobs = [query for query in reversed(affected) if query not in pausable]
     for query in (*jobs, *pausable):  # a Flink job still runs, and must end before its input is written again
-        yield f"`logctl sql query restart {query.id} --from earliest`"
+        yield restart_command(query, "earliest")

@@ -14,7 +14,6 @@ The position is part of the query's checkpoint, with a SHA-256 chain over the en
 
 from __future__ import annotations
 
-import hashlib
 from typing import Any, Final, NamedTuple
 
 import duckdb
@@ -24,6 +23,7 @@ from logctl.common.stored_fields import StoredFields
 from logctl.services.sql.model.continuous.changelog_entries import RowsPiece, encode_entry, read_piece
 from logctl.services.sql.model.continuous.event_time import EventTime
 from logctl.services.sql.model.continuous.state_changes import ROW_ID, StateChanges
+from logctl.services.sql.model.saved_state import next_digest
 
 SPARE_BYTES: Final = 4 << 20
 """A changelog may exceed its share by this much, before compression."""
@@ -93,12 +93,6 @@ class ChangelogPosition(NamedTuple):
     def to_json(self) -> list[object]:
         snapshot = self.snapshot and (_SPAN.values(self.snapshot.span), *_SNAPSHOT.values(self.snapshot))
         return [self.topic_id, self.next_row_id, self.complete and _SPAN.values(self.complete), snapshot]
-
-
-def next_digest(digest: str, entry: bytes) -> str:
-    chain = hashlib.sha256(digest.encode())
-    chain.update(entry)
-    return chain.hexdigest()
 
 
 class ChangelogWriter:

@@ -44,11 +44,19 @@ class LoadedInput(NamedTuple):
 
 
 class QueryInput:
-    """`side`: a key of `plan.sides`. After `load`, `table` has the new rows."""
+    """`side`: a key of `plan.sides`. After `load`, `table` has the new rows. `order_shift` is added to the offset in
+    `_order`."""
 
     def __init__(
-        self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas | None, mask: str | None
+        self,
+        tables: StepTables,
+        plan: QueryPlan,
+        side: str,
+        schemas: SqlSchemas | None,
+        mask: str | None,
+        order_shift: int,
     ) -> None:
+        self._order_shift = order_shift
         self.side = side
         self.relation = plan.sides[side]
         self._tables = tables
@@ -87,13 +95,14 @@ class QueryInput:
     def _query(self, times_ms: dict[int, int], watermark_ms: int, derived_offsets: dict[int, int]) -> str:
         before = f"{by_partition(times_ms)}[ROWPARTITION]"
         running = "max(ROWTIME) OVER (PARTITION BY ROWPARTITION ORDER BY ROWOFFSET ROWS UNBOUNDED PRECEDING)"
-        columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': ROWOFFSET}} AS _order"]
+        offset = f"ROWOFFSET + {self._order_shift}"
+        columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': {offset}}} AS _order"]
         if self.relation.kind == "TABLE":
             columns.append(f"{_struct(self._key_fields)} AS _key")
         closed = f"least({watermark_ms}, _order.t)" if self._has_partition_time else str(watermark_ms)
         arrival = f"greatest(_order.t, {closed})"
         if derived_offsets:
-            is_derived = f"_order.o >= {by_partition(derived_offsets)}[_order.p]"
+            is_derived = f"_order.o - {self._order_shift} >= {by_partition(derived_offsets)}[_order.p]"
             arrival = f"CASE WHEN {is_derived} THEN {closed} ELSE {arrival} END"
         return f"SELECT *, {arrival} AS _arrival_ms FROM {self._decoded(*columns)}"
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import duckdb
 
@@ -23,6 +23,10 @@ from logctl.services.sql.model.formats.decoding import LATEST_TIME_MS
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import RecordChunk
 from logctl.wire.records import NewRecord
+
+_OFFSETS_PER_GENERATION: Final = 1 << 48
+"""The state orders records of the same time by their offsets. A copy of a topic may have lower offsets than the
+original, so each generation adds this number."""
 
 
 class ResultChange(NamedTuple):
@@ -58,7 +62,8 @@ class QueryPipeline:
     transaction of a step, and may go on with the same object after a rollback. Create the object outside of it.
 
     `mask`: the text that masking rules put into the records. `created_ms`: when the query was created. Records with
-    an earlier timestamp are a backlog (see `TableJoin`)."""
+    an earlier timestamp are a backlog (see `TableJoin`). `generation`: how often the state has moved to other input
+    topics."""
 
     def __init__(
         self,
@@ -68,13 +73,15 @@ class QueryPipeline:
         mask: str | None = None,
         *,
         created_ms: int = LATEST_TIME_MS,
+        generation: int = 0,
     ) -> None:
         check_plan(plan)
         EventTime.create_table(database)
         self._database = database
         self._tables = tables = StepTables(database)
         self.state_changes = tables.changes
-        self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in plan.sides]
+        self._order_shift = generation * _OFFSETS_PER_GENERATION
+        self._inputs = [QueryInput(tables, plan, side, schemas, mask, self._order_shift) for side in plan.sides]
         self._timed_topics = plan.timed_topics
         self._has_partition_time = plan.has_partition_time
         self._output = StepOutput(tables, plan, schemas)
@@ -122,7 +129,8 @@ class QueryPipeline:
         is_quiet = all(topic not in self._timed_topics.values() for topic, _ in set(partitions).difference(idle))
         self._run_stages([item.rows > 0 for item in loaded], time, previous_ms, reached_ms, is_quiet=is_quiet)
         highest_ms = time.highest_ms(self._timed_topics)
-        self._joins.forget_replaced(preceding_offsets or {}, highest_ms, time.watermark_ms - (0 if is_quiet else 1))
+        preceding = {key: offset + self._order_shift for key, offset in (preceding_offsets or {}).items()}
+        self._joins.forget_replaced(preceding, highest_ms, time.watermark_ms - (0 if is_quiet else 1))
         return StepResult(
             records_read=sum(item.records for item in loaded),
             late=self._tables.late,
