@@ -3,6 +3,9 @@
 Within `one_reading`, `connect_ahead` opens connections early, `Cluster.lookup` reuses metadata, and `together`
 overlaps independent reads. Elsewhere the same code sends its requests one after another. That suits watchers, which
 measure the cost of each read and keep their connections.
+
+A broker answers in order, so a request that hangs delays the requests behind it. Health therefore reads its parts
+together only after every broker has answered, and after a timeout reads them again one by one.
 """
 
 from __future__ import annotations

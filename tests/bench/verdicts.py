@@ -6,6 +6,11 @@
 
 The phases are plain; crowd, from which on 500 more partitions lag; silent, in which a broker does not answer; resumed;
 and down, in which that broker is killed. The faults begin after 30 s, so `--phases crowd=5` lets them begin in a crowd.
+
+The benchmark reads `cluster health --watch 10s`, `group lag --watch 10s` and, every 15 s, the exporter. It also repeats
+`cluster health` and `group lag --fail-on warning` with pauses of 90 s, as a timer would. A warning from any of these
+counts; "unknown" and single runs of `cluster health` do not count as calling a story fine. The batch job is declared
+with a mute in each release that has mutes.
 """
 
 from __future__ import annotations

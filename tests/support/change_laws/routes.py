@@ -1,4 +1,12 @@
-"""The law of routes: a change gets the same risk, warnings, gates and rules, however it is asked for."""
+"""The law of routes: a change gets the same risk, warnings, gates and rules, however it is asked for.
+
+A seed changes topic settings, broker defaults, partitions, replicas, an ACL, a user or a quota. The user is an
+administrator or the owner of one prefix, with or without rights on the cluster. Each route's dry run is compared with
+the command's, and a refused dry run is repeated with `--override-rules`.
+
+All routes could be wrong together, so the test also works out what the brokers would do. A change that deletes the
+case's records must be destructive, and is refused for a protected topic. A change that makes writes fail must warn.
+"""
 
 import json
 import re

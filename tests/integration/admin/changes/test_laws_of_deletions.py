@@ -1,4 +1,9 @@
-"""A deletion with a backup store and its undo: on logctl, on the vendor models, and under a policy of Apache Kafka."""
+"""A deletion with a backup store and its undo: on logctl, on the vendor models, and under a policy of Apache Kafka.
+
+The command crashes before each journal entry, backup point and changing request. The topic must come back with its
+settings, records and timestamps, and its group with the same unread records. After a crash, health must fail exactly if
+the topic is closed.
+"""
 
 from contextlib import ExitStack, closing
 from itertools import count
