@@ -39,7 +39,7 @@ def balance_causes(evidence: Evidence, down: set[int], unexplained: Unexplained)
 
 
 def _gap(loads: Mapping[int, int], at_least: int) -> tuple[int, int] | None:
-    """The most and the least loaded broker, if their loads are uneven."""
+    """The most and the least loaded broker, if their loads differ by `_UNEVEN` and by `at_least`."""
     most, least = max(loads, key=loads.__getitem__), min(loads, key=loads.__getitem__)
     is_uneven = loads[most] - loads[least] >= max(at_least, _UNEVEN * sum(loads.values()) / len(loads))
     return (most, least) if is_uneven else None

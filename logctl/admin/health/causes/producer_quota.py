@@ -51,7 +51,8 @@ def _default_rate(cluster: Cluster, deadline: Deadline) -> float | None:
 
 
 def quota_causes(evidence: Evidence) -> Iterator[Cause]:
-    """Yield a note if the quota may be reached. Brokers report no rates by client, so their total rates decide."""
+    """Yield a note if the quota may be reached. Brokers report no rates by client, so their total rates decide:
+    the quota is noted if it is low, or if any broker's write rate has reached half of the quota."""
     quota = evidence.producer_quota
     if quota is None or quota.set_ms is None:
         return

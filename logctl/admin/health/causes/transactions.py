@@ -80,6 +80,8 @@ def _hint(transaction: BlockingTransaction) -> str:
 
 
 def _remedies(transaction: BlockingTransaction) -> list[Remedy]:
+    """Offer a change only for a hanging or an ongoing transaction. A transaction that is committing or aborting ends
+    when its partitions are back. If the coordinator could not be asked, the producer may still be running."""
     topic, number, offset, _ = transaction.partitions[0]
     name = transaction.transactional_id
     if transaction.is_hanging:
