@@ -50,6 +50,7 @@ def pause(session: Session, duration_s: float, key: str) -> Events:
 
 
 def wait_for_condition(session: Session, kind: CheckStep, key: str, variables: PlaybookVariables) -> Events:
+    """Wait until the condition holds. The deadline starts anew when a run is resumed."""
     patience = with_time(session, kind.deadline_s).deadline
     backoff, last_seen, next_report_s = Backoff(), "", 0.0
     while True:
