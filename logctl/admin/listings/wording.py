@@ -47,7 +47,7 @@ def last_lines(text: str, count: int = 3, width: int = 500) -> str:
     return "; ".join(line if len(line) <= width else f"{line[:width]}..." for line in lines[-count:])
 
 
-_COMMAND: Final = "`logctl [^`]+`[^`.,;]*"
+_COMMAND: Final = r"`logctl\s[^`]+`[^`.,;]*"
 _COMMAND_LIST: Final = rf"(?<=:) ({_COMMAND}(?:, {_COMMAND}){{2,}})(?:\. |$)"
 
 
