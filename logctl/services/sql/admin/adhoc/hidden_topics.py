@@ -2,6 +2,8 @@
 
 Most statements mean the same for both, which the statement and a sample of the topic show. Any other statement is also
 computed for the plain topics, up to the same offsets, and the two results are compared.
+
+Nothing is compared for the result of a continuous query, for a statement that the topic cannot answer, or on Flink.
 """
 
 from __future__ import annotations

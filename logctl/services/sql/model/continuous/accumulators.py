@@ -8,6 +8,8 @@ for each of its elements.
 
 COLLECT_LIST, COLLECT_SET, HISTOGRAM, and ATTR over a table drop no value, so a step reads all values of a changed
 group.
+
+When a table's row changes, COLLECT_LIST loses that row's own element, where ksqlDB removes the last equal element.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 One statement parses each document once and marks the rows that it could not convert. Only the marked documents go
 through Python, which rewrites them for another run of the statement or finds the reason why they are unreadable.
+
+An array that is read into a STRING stays JSON, and the float 0.1 stays 0.1.
 """
 
 from __future__ import annotations

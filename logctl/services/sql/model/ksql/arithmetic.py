@@ -1,4 +1,7 @@
-"""The operators + - * / and %, with KSQL's result types."""
+"""The operators + - * / and %, with KSQL's result types.
+
+An inexact quotient of decimals has a result, where ksqlDB drops the value.
+"""
 
 from __future__ import annotations
 

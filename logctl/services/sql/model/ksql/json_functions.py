@@ -2,6 +2,8 @@
 
 DuckDB reads a fraction as a DOUBLE, and would turn 1.50 into 1.5. So a document's fractions are first turned into
 strings that start with a noncharacter, and are restored in the result.
+
+Unlike in ksqlDB, the functions take the first value of a repeated key, and keep exponents as written.
 """
 
 from __future__ import annotations

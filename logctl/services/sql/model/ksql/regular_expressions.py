@@ -1,4 +1,8 @@
-"""Java's regular expressions in the syntax of DuckDB's RE2. Pure."""
+"""Java's regular expressions in the syntax of DuckDB's RE2. Pure.
+
+Unlike Java, RE2 finds no empty match directly after a match, its `$` does not match before a final newline, and its
+`(?i)` covers Unicode.
+"""
 
 from __future__ import annotations
 
