@@ -1,4 +1,7 @@
-"""obstore's clients for a bucket, built from its URL and the credentials."""
+"""obstore's clients for a bucket, built from its URL and the credentials.
+
+The URL's `checksum` applies to uploads to S3. Deletions always carry a SHA-256 checksum.
+"""
 
 from __future__ import annotations
 
