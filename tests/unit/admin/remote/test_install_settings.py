@@ -1,0 +1,99 @@
+"""The settings that an installation gives a machine: what it inherits, and what would lock the operator out."""
+
+from contextlib import nullcontext
+from types import SimpleNamespace
+
+import pytest
+from support.fakes.fixed_results import fix_results, offline_session
+
+from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.contexts.target import ConnectionSettings
+from logctl.admin.nodes.overridden_settings import RunningSettings
+from logctl.admin.remote import install_request
+from logctl.admin.remote.install_request import InstallRequest, _Site
+from logctl.admin.remote.login_checks import refuse_lost_login
+from logctl.admin.remote.membership import Membership
+from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
+from logctl.common.errors import Declined
+
+ENABLED, HOURS, MS = "sasl.enabled.mechanisms", "log.retention.hours", "log.retention.ms"
+OLD, NEW = (RemoteHost(f"k{node}", f"k{node}", node_id=node) for node in (1, 2))
+FILE = {"process.roles": "broker", "listeners": "PLAINTEXT://k1:9092", "log.dirs": "/data", HOURS: "720"}
+
+
+def sasl(mechanisms, listener="SASL_PLAINTEXT"):
+    return {"process.roles": "broker", "listeners": f"{listener}://k1:9092", ENABLED: mechanisms}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_refused"),
+    [
+        (sasl("PLAIN"), sasl("GSSAPI"), True),
+        ({}, sasl("GSSAPI"), True),
+        (sasl("PLAIN"), sasl("PLAIN") | {f"listener.name.sasl_plaintext.{ENABLED}": "GSSAPI"}, True),
+        (sasl("PLAIN"), sasl("GSSAPI,plain"), False),
+        (sasl("PLAIN"), sasl("${env:MECHANISMS}"), False),
+        (sasl("PLAIN"), sasl("GSSAPI", "SSL"), False),
+        (sasl("OAUTHBEARER"), sasl("GSSAPI"), False),
+    ],
+)
+def test_settings_that_newly_refuse_the_login_are_declined(before, after, is_refused):
+    with pytest.raises(Declined) if is_refused else nullcontext():
+        refuse_lost_login(OLD, before, after, "PLAIN")
+
+
+@pytest.fixture
+def planned(monkeypatch):
+    """Return the plan for one machine and its warnings. k1 is installed, and k2 is empty."""
+
+    def plan(host, given=None, unset=(), file=FILE, mechanism=None):
+        found = SiteSurvey({"k1": MachineSurvey("", "", cluster_id="c", settings=file), "k2": MachineSurvey()}, {})
+        membership = Membership({9: "k9:9093"}) if host.name == "k2" else None
+        fix_results(monkeypatch, _Site, _survey=found, _find_membership=membership, _check_protection=None)
+        fix_results(monkeypatch, install_request, read_running_settings=RunningSettings({}))
+        access = mechanism and SimpleNamespace(login=SimpleNamespace(mechanism=mechanism))
+        session = offline_session()._replace(connection_settings=ConnectionSettings((), access=access))
+        site = _Site(InstallRequest((host.name,), unset=unset), session, [host], [OLD, NEW], given or {})
+        node = site.node(host)
+        return node, [*site._inventory_warnings(), *site._override_warnings([node])]
+
+    return plan
+
+
+def test_an_installation_checks_the_mechanism_of_the_operators_login(planned):
+    planned(OLD, {ENABLED: "GSSAPI"}, file=FILE | sasl("PLAIN"), mechanism="GSSAPI")
+    with pytest.raises(Declined):
+        planned(OLD, {ENABLED: "GSSAPI"}, file=FILE | sasl("PLAIN"), mechanism="PLAIN")
+
+
+def test_a_new_broker_inherits_the_retention_of_its_peers_with_a_warning(planned):
+    node, warnings = planned(NEW)
+    assert node.settings[HOURS] == "720"
+    assert "retention.ms" not in (node.topic_defaults or {"after": {}})["after"]
+    assert [HOURS in warning for warning in warnings] == [True]
+
+
+@pytest.mark.parametrize(
+    ("host", "given", "unset", "retention_ms"),
+    [
+        (NEW._replace(settings={MS: "5"}), {}, (), "5"),
+        (NEW, {MS: "5"}, (), "5"),
+        (NEW, {}, (HOURS,), "604800000"),
+        (OLD, {HOURS: "1"}, (), "3600000"),
+    ],
+)
+def test_a_stated_retention_wins_and_is_planned_as_a_change_for_topics(planned, host, given, unset, retention_ms):
+    node, _ = planned(host, given, unset)
+    assert node.settings.get(HOURS) != "720"
+    assert [node.topic_defaults[side]["retention.ms"] for side in ("before", "after")] == ["2592000000", retention_ms]
+
+
+def test_a_controller_changes_no_defaults_of_topics(planned):
+    file = FILE | {"process.roles": "controller", "listeners": "CONTROLLER://k1:9093"}
+    assert planned(OLD, {HOURS: "1"}, file=file)[0].topic_defaults is None
+
+
+def test_an_inventory_setting_that_a_stronger_unit_overrides_has_a_warning(planned):
+    host = OLD._replace(settings={HOURS: "1"})
+    assert planned(host)[1] == []
+    assert [f"--unset {MS}" in warning for warning in planned(host, file=FILE | {MS: "5"})[1]] == [True]

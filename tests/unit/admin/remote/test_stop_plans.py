@@ -1,0 +1,67 @@
+"""The plan of `node stop` for machines: its order, its refusals and its undo."""
+
+from contextlib import nullcontext
+
+import pytest
+from support.fakes.fixed_results import fix_results, offline_session
+from support.fakes.move_snapshots import snapshot
+
+from logctl.admin.contexts.contexts import Context
+from logctl.admin.contexts.target import ConnectionSettings
+from logctl.admin.nodes.rolling import RollingFacts
+from logctl.admin.remote import stopping
+from logctl.common.errors import Declined, Unreachable
+
+CONTEXT = Context("site", nodes={f"k{node}": {"node_id": node} for node in range(1, 7)})
+FACTS = RollingFacts(3, {}, frozenset({3, 4, 5}))
+
+
+@pytest.fixture
+def planned(monkeypatch):
+    """Return the plan of a stop. Nodes 1 and 2 have all replicas, node 3 leads the voters, and node 6 is down."""
+
+    def plan(*nodes, blocking=False, answers=True, facts=FACTS):
+        fix_results(
+            monkeypatch, stopping, machines_of=nullcontext(), has_listening_server=answers, rolling_facts=facts,
+            look=snapshot(),
+        )  # fmt: skip
+        monkeypatch.setattr(stopping, "service_run", lambda _, host: "" if host.node_id == 6 else "7-run")
+        session = offline_session()._replace(connection_settings=ConnectionSettings((), context=CONTEXT))
+        return stopping.StopRequest(tuple(map(str, nodes)), blocking).resolve(session).plan(None)
+
+    return plan
+
+
+def test_running_brokers_stop_first_and_the_leader_of_the_quorum_last(planned):
+    steps = planned(3, 4, 6, 1, blocking=True).steps
+    assert [(step.arguments["node_id"], step.arguments["blocking"]) for step in steps] == [(n, True) for n in (1, 4, 3)]
+    assert [step.undo.arguments["nodes"] for step in steps] == [["k1"], ["k1", "k4"], ["k1", "k4", "k3"]]
+
+
+@pytest.mark.parametrize("nodes", [(1,), (3,), (1, 4), (1, 6)])
+def test_a_harmless_stop_has_no_warning_and_is_checked_again(planned, nodes):
+    plan = planned(*nodes)
+    assert plan.warnings == ()
+    assert {step.arguments["blocking"] for step in plan.steps} == {False}
+
+
+@pytest.mark.parametrize(
+    ("nodes", "facts"),
+    [
+        ((1, 2), FACTS),
+        ((4, 5), FACTS),
+        ((4,), FACTS._replace(lagging_voters=frozenset({5}))),
+        ((4,), FACTS._replace(voters=frozenset({3, 4}))),
+    ],
+)
+def test_a_stop_that_takes_partitions_or_the_quorum_away_needs_blocking(planned, nodes, facts):
+    with pytest.raises(Declined):
+        planned(*nodes, facts=facts)
+    assert planned(*nodes, facts=facts, blocking=True).warnings
+
+
+def test_a_stop_that_cannot_be_checked_needs_blocking_unless_nothing_runs(planned):
+    with pytest.raises(Unreachable):
+        planned(1, answers=False)
+    assert planned(1, answers=False, blocking=True).warnings
+    assert planned(6, answers=False).steps == ()
