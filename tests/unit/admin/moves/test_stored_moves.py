@@ -1,0 +1,39 @@
+"""Moves whose brokers have stopped or were cordoned after the plan was made."""
+
+from types import SimpleNamespace
+
+import pytest
+from support.fakes.move_snapshots import gated, snapshot
+
+from logctl.admin.changes.cordons import CORDON_SETTING, with_kept_cordons
+from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest
+from logctl.client.admin.log_dirs import BrokerLogDir
+from logctl.common.errors import OperationFailed
+
+
+def stored(*replicas, **fields):
+    return Plan("", steps=(Step("replicas.move", "", {"partitions": [["b", 0, replicas]]}),), **fields)
+
+
+@pytest.mark.parametrize("origin", [{"stored_in": "file"}, {"undoes": "id"}])
+def test_a_stored_plan_begins_no_move_to_a_stopped_broker(origin):
+    with pytest.raises(OperationFailed, match="broker 3") as refused:
+        gated(stored(1, 3, **origin), snapshot(down=(3,)))
+    assert ("the original command" in refused.value.hint) == ("stored_in" in origin)
+    assert gated(stored(1, 3, **origin), snapshot(down=(4,))).steps
+
+
+@pytest.mark.parametrize(("cordoned", "is_lifted", "warns"), [(3, False, True), (3, True, False), (1, False, False)])
+def test_new_replicas_for_a_broker_that_stays_cordoned_have_a_warning(cordoned, is_lifted, warns):
+    lift = Change(Resource("broker", "3"), {"configs": {CORDON_SETTING: "*"}}, {"configs": {CORDON_SETTING: None}})
+    seen = snapshot(log_dirs=[BrokerLogDir(cordoned, "/x", None, None, True, ())])
+    warnings = gated(stored(1, 3, changes=(lift,) * is_lifted), seen).warnings
+    assert any(f"--broker {cordoned} {CORDON_SETTING}" in warning for warning in warnings) == warns
+
+
+def test_an_undo_reports_the_cordon_of_a_stopped_broker_as_not_undone():
+    undo = SimpleNamespace(wants=SnapshotRequest, plan=lambda _: Plan("", not_undone=("other",)))
+    plan = with_kept_cordons(undo, ["3"]).plan(None)
+    assert plan.not_undone == ("other", *plan.warnings)
+    assert len(plan.warnings) == 1
