@@ -1,0 +1,103 @@
+"""What a new or changed definition must not break: running queries, existing results and subjects."""
+
+from types import SimpleNamespace
+
+import pytest
+from support.fakes.fixed_readings import answer, commands_in, fixed_session, listed_topic
+from support.fakes.sql_queries import definitions_of, query
+
+from logctl.admin.changes.operation import Plan
+from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.services.sql.admin.definitions import create, new_queries, schema_checks
+from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.evolution import serves_input
+
+KEY, AMOUNT, NOTE = SqlColumn("K", "VARCHAR", True), SqlColumn("AMOUNT", "INTEGER"), SqlColumn("NOTE", "VARCHAR")
+SHOP = SqlColumn("SHOP", 'STRUCT("CITY" VARCHAR, "ZIP" VARCHAR)')
+SALES = SqlRelation("SALES", "STREAM", "sales", (KEY, AMOUNT, NOTE, SHOP))
+BILLED = SqlRelation("BILLED", "STREAM", "billed", (KEY, AMOUNT, SqlColumn("CITY", "VARCHAR")))
+
+
+def reader(relation, columns="K, AMOUNT, SHOP->CITY AS CITY"):
+    return QueryDefinition("Q", f"CREATE STREAM BILLED AS SELECT {columns} FROM SALES", (relation,), BILLED, {}, {})
+
+
+@pytest.mark.parametrize(
+    ("columns", "serves"),
+    [
+        pytest.param((KEY, AMOUNT, SHOP), True, id="an unread column"),
+        pytest.param((KEY, AMOUNT, SHOP._replace(type='STRUCT("CITY" VARCHAR)')), True, id="an unread field"),
+        pytest.param((KEY, NOTE, SHOP), False, id="a selected column"),
+        pytest.param((KEY, AMOUNT, SHOP._replace(type='STRUCT("ZIP" VARCHAR)')), False, id="a selected field"),
+        pytest.param((KEY, AMOUNT._replace(type="VARCHAR"), SHOP), False, id="a type"),
+    ],
+)
+def test_an_input_may_lose_only_what_its_query_does_not_read(columns, serves):
+    assert serves_input(SALES._replace(columns=columns), SALES, reader(SALES)) == serves
+
+
+def test_an_input_loses_no_column_under_a_star_or_in_a_format_without_names():
+    assert not serves_input(SALES._replace(columns=(KEY, AMOUNT, SHOP)), SALES, reader(SALES, "*"))
+    old = SALES._replace(columns=(KEY, NOTE, AMOUNT), value_format="DELIMITED")
+    assert not serves_input(old._replace(columns=(KEY, AMOUNT)), old, reader(old, "K, AMOUNT"))
+
+
+def test_a_result_loses_no_column_while_its_query_runs():
+    def replace(old, columns):
+        edit = DefinitionEdit((old._replace(columns=columns),), replaced_relations=(old,))
+        apply_edit(definitions_of(reader(SALES)), edit)
+
+    replace(SALES, (KEY, AMOUNT, SHOP))
+    with pytest.raises(OperationFailed, match="can only gain columns"):
+        replace(BILLED, (KEY, AMOUNT))
+
+
+@pytest.mark.parametrize(
+    ("new", "filled", "earlier", "asks"),
+    [
+        pytest.param(query("sales", "out"), "sales out", [], True, id="old input and old results"),
+        pytest.param(query("sales", "out"), "sales", [], False, id="no results"),
+        pytest.param(query("sales", "out"), "out", [], False, id="no input"),
+        pytest.param(query("sales", "out", start_offsets={"sales": (5,)}), "sales out", [], False, id="from the end"),
+        pytest.param(query("sales", "OUT"), "sales OUT", [], False, id="a table overwrites its rows"),
+        pytest.param(query("mid", "out"), "sales out", [query("sales", "mid")], True, id="input from the same script"),
+    ],
+)
+def test_a_query_that_would_double_results_needs_a_confirmation(monkeypatch, new, filled, earlier, asks):
+    answer(monkeypatch, create, read_definitions=definitions_of(), type_lookup=None, SampleChecks=None)
+    answer(monkeypatch, create, refuse_author_without_rights=None, grant_plan=Plan(""))
+    answer(monkeypatch, create._DefinitionDraft, _settings_of={})
+    answer(monkeypatch, create.Replacements, edit_plans=[])
+    answer(monkeypatch, new_queries, service_warnings=[])
+    monkeypatch.setattr(new_queries, "find_topic", lambda _, name: listed_topic(name))
+    monkeypatch.setattr(new_queries, "record_ranges", lambda _, topic: [(0 if topic.name in filled.split() else 5, 5)])
+    draft = create._DefinitionDraft(fixed_session())
+    draft._queries += earlier
+    draft._check_used_topic(new, listed_topic(new.sink.topic))
+    assert draft.plan("").needs_confirmation == asks
+
+
+@pytest.fixture
+def check_subjects(monkeypatch):
+    def checked(objections, *, engine="logctl", latest="a type", has_new_topic=False):
+        registry = SimpleNamespace(objections=None)
+        answer(monkeypatch, registry, objections=objections)
+        answer(monkeypatch, schema_checks, registry_schemas=registry)
+        new = reader(SALES)._replace(sink=BILLED._replace(value_format="AVRO"), engine=engine)
+        return schema_checks.check_existing_subjects(None, new, lambda _: latest, has_new_topic=has_new_topic)
+
+    return checked
+
+
+@pytest.mark.parametrize(("is_new", "remedy"), [(True, "schema delete"), (False, "schema compatibility NONE")])
+def test_a_subject_that_would_refuse_the_results_refuses_the_query(check_subjects, is_new, remedy):
+    with pytest.raises(OperationFailed) as raised:
+        check_subjects(["a field is missing"], has_new_topic=is_new)
+    assert commands_in(raised.value.hint) == [f"{remedy} billed-value"]
+
+
+def test_a_subject_that_is_compatible_absent_or_unreadable_refuses_no_query(check_subjects):
+    assert check_subjects([]) == check_subjects(["no"], latest=None) == check_subjects(AccessDenied("no")) == []
+    assert len(check_subjects(["no"], engine="flink")) == 1

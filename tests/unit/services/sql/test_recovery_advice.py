@@ -1,0 +1,224 @@
+"""Which queries a failover, a repeated input or an erasure concerns, and which restart each of them is to get."""
+
+from types import SimpleNamespace
+
+import pytest
+from support.fakes.fixed_readings import answer, commands_in, fixed_session, id_text, listed_topic
+from support.fakes.sql_queries import definitions_of, mirror_of, query, restarts_in
+
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.health.findings import FindingSeverity
+from logctl.common.errors import OperationFailed
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.sql.admin import erased_keys
+from logctl.services.sql.admin.health import findings_of_queries
+from logctl.services.sql.admin.queries import failover_effects, mirror_advice, reads, repeated_input
+from logctl.services.sql.admin.queries.recomputing import recovery_advice, writers_first
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
+from logctl.services.sql.model.input_history import InputHistory, result_changes
+from logctl.services.sql.model.mirrored import origin_mirror, restart_start, waiting_problem
+from logctl.services.sql.server.problems import restart_advice
+
+COPY, TOTALS, PAIRS = query("sales", "billed"), query("sales", "TOTALS"), query("sales billed", "pairs")
+MIRROR = MirrorDefinition("dr", "old:9092", "old", "a", "b")
+ALL_TOPICS = {DEFINITIONS_TOPIC, "sales", "billed", "TOTALS", "pairs"}
+
+
+@pytest.mark.parametrize(
+    ("failed", "has_offsets", "has_state", "start"),
+    [
+        (TOTALS, True, True, "state"),
+        (TOTALS, False, True, "earliest"),
+        (TOTALS, True, False, "earliest"),
+        (COPY, True, False, "committed"),
+        (COPY, False, False, "latest"),
+        (COPY._replace(engine="flink"), True, False, "latest"),
+    ],
+)
+def test_the_advised_start_doubles_no_result(failed, has_offsets, has_state, start):
+    assert restart_start(failed, has_moved_offsets=has_offsets, has_state=has_state) == start
+
+
+def test_the_origin_of_an_input_is_the_newest_mirror_of_the_querys_own_topic():
+    old, new, running = mirror_of("sales", 1), mirror_of("sales", 2), mirror_of("sales")
+    assert origin_mirror(COPY, "sales", [old, new, mirror_of("sales", 3, source_id=2)]) is new
+    assert origin_mirror(COPY, "sales", [old, running, new]) is running
+
+
+@pytest.mark.parametrize(
+    ("inputs", "topic", "history", "changes"),
+    [
+        ("sales", "sales", InputHistory("compact", (0,), id_text(1)), 1),
+        ("sales SHOPS", "SHOPS", InputHistory(), 1),
+        ("sales SHOPS", "SHOPS", InputHistory("delete", (0,), id_text(1)), 0),
+        ("SHOPS", "SHOPS", InputHistory("compact", (5,), id_text(1)), 0),
+        ("SHOPS", "SHOPS", InputHistory("compact,delete", (5,), id_text(1)), 1),
+    ],
+)
+def test_compaction_changes_only_results_that_come_from_a_stream(inputs, topic, history, changes):
+    reader = query(inputs, "out")
+    assert len(list(result_changes(reader, {topic: history}, reader))) == changes
+
+
+@pytest.mark.parametrize(
+    ("failed", "first_offset", "start", "first_advised"),
+    [
+        (COPY, 0, "committed", "earliest"),
+        (COPY, 3, "committed", "committed"),
+        (TOTALS, 0, "state", "state"),
+        (TOTALS, 3, "latest", "earliest"),
+    ],
+)
+def test_keeping_the_results_comes_first_where_computing_them_again_loses_some(
+    failed, first_offset, start, first_advised
+):
+    histories = {"sales": InputHistory("delete", (first_offset,), id_text(1))}
+    restarts = restarts_in(recovery_advice([failed], [failed], histories, {failed.id: start}, "now"))
+    assert (restarts[0][1], {found for _, found in restarts}) == (first_advised, {start, "earliest"})
+
+
+@pytest.mark.parametrize(("inputs", "start"), [("sales", "earliest"), ("sales SHOPS", "committed")])
+def test_the_service_advises_a_join_with_a_table_to_keep_its_results(inputs, start):
+    assert restarts_in(restart_advice(query(inputs, "out")))[0][1] == start
+
+
+def test_writers_come_before_their_readers():
+    assert writers_first([PAIRS, COPY]) == [COPY, PAIRS]
+
+
+# -- a failover's preview ----------------------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def preview(monkeypatch):
+    """Returns the consequences by kind. The target's topics have other ids than the source's."""
+
+    def consequences(queries, *, own=(), copied=ALL_TOPICS, mirror=MIRROR, is_lost=False, has_state=False, offset=0):
+        session = fixed_session(*(listed_topic(name, 2) for name in ALL_TOPICS))
+        on_target = definitions_of(*own, *(queries if DEFINITIONS_TOPIC in copied else ()))
+        monkeypatch.setattr(
+            failover_effects,
+            "read_definitions",
+            lambda cluster, _: on_target if cluster is session.cluster else definitions_of(*queries),
+        )
+        positions = {entry.id: [SimpleNamespace(topic="sales", partition=0, offset=offset)] for entry in own}
+        answer(monkeypatch, failover_effects, failovers_in=[(None if is_lost else object(), mirror, copied)])
+        answer(monkeypatch, failover_effects, has_saved_state=has_state, input_histories={}, query_positions=positions)
+        answer(monkeypatch, failover_effects, local_copies=[mirror_of(" ".join(copied))])
+        answer(monkeypatch, mirror_advice, input_histories={})
+        return {entry.kind: entry for entry in failover_effects.failover_consequences(Plan(""), session)}
+
+    return consequences
+
+
+def named(consequences):
+    return {kind: entry.fields["queries"] for kind, entry in consequences.items()}
+
+
+def test_carried_queries_get_their_restarts_and_the_cost_of_a_missing_state(preview):
+    found = preview([query("billed", "pairs"), COPY, TOTALS, query("other", "unconcerned")])
+    restarts = restarts_in(found.pop("sql-restart-needed").advice)
+    assert restarts == [(COPY.id, "committed"), ("Q_pairs", "committed"), (TOTALS.id, "earliest")]
+    assert named(found) == {"sql-tables-recomputed": [TOTALS.id]}
+
+
+def test_a_join_of_streams_without_offsets_leaves_its_state_behind(preview):
+    found = preview([PAIRS], mirror=MIRROR._replace(excluded_groups=("*",)))
+    assert named(found)["sql-join-state-left"] == [PAIRS.id]
+
+
+def test_a_saved_state_is_kept_only_with_the_groups_offsets(preview):
+    [kept] = preview([TOTALS], has_state=True).values()
+    assert restarts_in(kept.advice) == [(TOTALS.id, "state")]
+    found = preview([TOTALS], has_state=True, mirror=MIRROR._replace(excluded_groups=("*",)))
+    assert restarts_in(found["sql-restart-needed"].advice) == [(TOTALS.id, "earliest")]
+
+
+@pytest.mark.parametrize(
+    ("site", "kinds"),
+    [
+        ({"copied": {"sales", "billed"}}, ["sql-queries-left"]),
+        ({"mirror": MIRROR._replace(has_prefix=True)}, ["sql-queries-left"]),
+        ({"copied": ALL_TOPICS - {"billed"}}, ["sql-topics-left-out", "sql-restart-needed"]),
+        ({"is_lost": True}, ["sql-inconsistent-results"]),
+        ({"copied": {"other"}}, []),
+    ],
+)
+def test_a_query_that_cannot_simply_move_is_named(preview, site, kinds):
+    assert named(preview([COPY], **site)) == {kind: [COPY.id] for kind in kinds}
+
+
+@pytest.mark.parametrize(("offset", "kinds"), [(9, ["sql-results-copied"]), (10, [])])
+def test_a_query_of_the_target_must_skip_input_whose_results_were_copied(preview, offset, kinds):
+    own = COPY._replace(id="OWN", topic_ids={"sales": id_text(2)}, created_ms=5)
+    found = preview([COPY], own=[own], copied={"sales", "billed"}, offset=offset)
+    assert named(found) == {kind: ["OWN"] for kind in kinds}
+    assert all(restarts_in(entry.advice) == [("OWN", "latest")] for entry in found.values())
+
+
+# -- the state of a query on a mirror's target -------------------------------------------------------------------------
+
+COMPETITOR = mirror_of("sales billed", source_id=3)
+
+
+@pytest.mark.parametrize(
+    ("state", "problem", "topic_id", "mirrors", "awaited", "restarts"),
+    [
+        pytest.param("failed", None, 2, [mirror_of("sales")], "dr", [], id="before the failover"),
+        pytest.param("failed", None, 2, [mirror_of(DEFINITIONS_TOPIC)], "dr", [], id="only definitions are copied"),
+        pytest.param("failed", None, 1, [mirror_of(DEFINITIONS_TOPIC)], None, [], id="a query of this cluster"),
+        pytest.param("failed", None, 2, [mirror_of("sales", 9)], None, ["committed"], id="after the failover"),
+        pytest.param("failed", None, 2, [mirror_of("sales", 9, True)], None, ["earliest", "latest"], id="source lost"),
+        pytest.param("running", None, 2, [mirror_of("sales")], None, [], id="running"),
+        pytest.param("waiting", waiting_problem(COPY, COMPETITOR), 1, [COMPETITOR], "dr", [], id="results are copied"),
+        pytest.param("unassigned", None, 1, [COMPETITOR], "dr", [], id="without a service"),
+        pytest.param("failed", "another cause", 1, [COMPETITOR], None, [], id="another failure is not excused"),
+        pytest.param("failed", None, 2, OperationFailed("unreadable"), None, [], id="unreadable mirrors"),
+    ],
+)
+def test_only_a_query_that_a_mirror_holds_up_awaits_the_failover(
+    monkeypatch, state, problem, topic_id, mirrors, awaited, restarts
+):
+    answer(monkeypatch, mirror_advice, local_copies=mirrors, read_definitions=definitions_of(COPY))
+    answer(monkeypatch, mirror_advice, has_saved_state=False, input_histories={})
+    before = {COPY.id: reads.QueryCondition(state, problem)}
+    [after] = (
+        before | reads._mirror_conditions(fixed_session(listed_topic("sales", topic_id)), [COPY], before)
+    ).values()
+    assert (after.awaited_mirror, [start for _, start in restarts_in(after.advice or "")]) == (awaited, restarts)
+
+
+def test_health_only_notes_a_query_that_awaits_a_failover():
+    failed = reads.QueryCondition("failed", "a problem")
+    [note] = findings_of_queries([(COPY, failed._replace(awaited_mirror="dr"))], 10**9)
+    [problem] = findings_of_queries([(COPY, failed)], 10**9)
+    assert note.severity is FindingSeverity.INFO is not problem.severity
+
+
+# -- repeated and erased input -----------------------------------------------------------------------------------------
+
+CHAIN = definitions_of(query("billed", "mailed"), COPY, query("SHOPS", "NAMES"))
+
+
+def plan_with(**arguments):
+    return Plan("", steps=(Step("", "", arguments),))
+
+
+@pytest.mark.parametrize(("topics", "ids"), [(["sales", "unread"], [[COPY.id]]), (["SHOPS"], []), ([], [[COPY.id]])])
+def test_only_the_readers_of_a_stream_count_repeated_records_twice(monkeypatch, topics, ids):
+    answer(monkeypatch, repeated_input, read_definitions=CHAIN)
+    found = repeated_input.repeat_consequences(plan_with(name="in", topics=topics), fixed_session())
+    assert [entry.fields["queries"] for entry in found] == ids
+
+
+def test_the_repeated_input_is_trimmed_with_the_results_and_no_unread_topic_is(monkeypatch):
+    answer(monkeypatch, repeated_input, read_definitions=CHAIN)
+    [found] = repeated_input.repeat_consequences(plan_with(name="in", topics=["sales", "unread"]), fixed_session())
+    trims = [command.split()[2] for command in commands_in(found.advice) if command.startswith("topic trim")]
+    assert trims == ["sales", "billed", "mailed"]
+
+
+def test_an_erased_value_is_followed_through_the_results_of_queries(monkeypatch):
+    answer(monkeypatch, erased_keys, read_definitions=CHAIN)
+    found = erased_keys.queries_of_erased_key(plan_with(topic="sales"), fixed_session())
+    assert [entry.fields["topic"] for entry in found] == ["billed", "mailed"]

@@ -1,0 +1,255 @@
+"""Where a restarted query continues, and when it takes the state of its predecessor over."""
+
+from functools import reduce
+from types import SimpleNamespace
+
+import pytest
+from support.fakes.fixed_readings import answer, fixed_session, id_text, listed_topic
+from support.fakes.sql_queries import definitions_of, mirror_of, query
+from support.fakes.sql_steps import SteppedQuery, plan_of_text
+from support.generators.sql_oracle import OracleEvent
+
+from logctl.admin.changes.operation import Plan
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Range
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.services.sql.admin.definitions import control, new_queries, state_transfer, store
+from logctl.services.sql.admin.queries import mirror_advice
+from logctl.services.sql.model.continuous.changelog import ChangelogSpan
+from logctl.services.sql.model.continuous.pipeline import QueryPipeline
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, InheritedState, query_document, query_from
+from logctl.services.sql.model.input_history import InputHistory
+from logctl.services.sql.model.saved_state import digest_seed, next_digest
+from logctl.services.sql.model.status import INHERITS_STATE, QueryStatus, status_record
+from logctl.services.sql.server import supervisor
+from logctl.services.sql.server.changelog_topic import ChangelogTopic
+from logctl.services.sql.server.checkpoint import QueryCheckpoint
+from logctl.services.sql.server.problems import StateLost
+from logctl.services.sql.server.query_run import QueryRun
+from logctl.wire import errors
+
+COPY, TOTALS, JOIN = query("sales", "billed"), query("sales", "TOTALS"), query("sales SHOPS", "TOTALS")
+CHECKPOINT = '{"step": 9, "changelog": ["id", 0, [40, 3, "digest"], null]}'
+MOVED = {entry.group_id: {("sales", 0): 7} for entry in (COPY, TOTALS)}
+
+
+@pytest.fixture
+def restart(monkeypatch):
+    """Plans a restart on topics with the offsets 2 to 10. `replaced`: the topics that have another id now."""
+
+    def planned(old, start, *, committed=7, replaced=(), mirrors=(), checkpoint=CHECKPOINT, is_service_old=False):
+        topics = {name: listed_topic(name, 2 if name in replaced else 1) for _, name in old.topic_rights}
+        offsets = {} if committed is None else {(name, 0): committed for name in old.input_topics}
+        monkeypatch.setattr(new_queries, "existing_topic", lambda _, name: topics[name])
+        answer(monkeypatch, new_queries, ranges={(name, 0): Range(2, 10) for name in topics}, record_ranges=[(2, 10)])
+        answer(monkeypatch, new_queries, refuse_copy_under_masks=None, service_warnings=[])
+        answer(monkeypatch, new_queries, has_earlier_reporter=is_service_old)
+        answer(monkeypatch, control, read_definitions=definitions_of(old), read_statuses={}, grant_plan=Plan(""))
+        answer(monkeypatch, control, refuse_author_without_rights=None, kept_sink_partitions=(1, []))
+        answer(monkeypatch, control, committed_offsets={old.id: offsets}, checkpoint_text=checkpoint)
+        answer(monkeypatch, control, input_histories={"sales": InputHistory("delete", (2,), id_text(1))})
+        answer(monkeypatch, mirror_advice, local_copies=list(mirrors), read_definitions=definitions_of(old))
+        answer(monkeypatch, mirror_advice, has_saved_state=True, input_histories={})
+        answer(monkeypatch, state_transfer, _has_topic=True)
+        plan = control.RestartQuery(old.id, start).resolve(fixed_session(*topics.values())).planned
+        return plan, query_from(plan.steps[-1].arguments["new_queries"][0])
+
+    return planned
+
+
+@pytest.mark.parametrize(
+    ("site", "offset", "warnings"),
+    [
+        pytest.param({}, 7, 1, id="the same topic"),
+        pytest.param({"committed": 1}, 2, 2, id="unread records have expired"),
+        pytest.param({"committed": None}, 5, 1, id="nothing was committed"),
+        pytest.param({"replaced": ["sales"], "committed": 10}, 10, 2, id="restored with offsets"),
+        pytest.param({"replaced": ["sales"], "committed": 11}, 2, 2, id="an offset behind the new end"),
+        pytest.param({"replaced": ["sales"], "committed": None}, 2, 2, id="created again"),
+        pytest.param({"replaced": ["sales"], "mirrors": [mirror_of("sales", 9, False, MOVED)]}, 7, 1, id="failed over"),
+        pytest.param({"replaced": ["sales"], "mirrors": [mirror_of("sales", 9, True, MOVED)]}, 7, 2, id="source lost"),
+        pytest.param({"mirrors": [mirror_of("sales billed", 9, source_id=3)]}, 7, 2, id="results were copied back"),
+    ],
+)
+def test_a_query_continues_at_the_commits_that_fit_its_input(restart, site, offset, warnings):
+    plan, new = restart(COPY._replace(start_offsets={"sales": (5,)}), "committed", **site)
+    assert (new.start_offsets, len(plan.warnings), new.inherited) == ({"sales": (offset,)}, warnings, None)
+
+
+def test_tables_are_read_again_unless_the_state_is_kept(restart):
+    assert restart(JOIN, "committed")[1].start_offsets == {"sales": (7,), "SHOPS": (2,)}
+    assert restart(JOIN, "state")[1].start_offsets == {"sales": (7,), "SHOPS": (7,)}
+
+
+@pytest.mark.parametrize(("mirrors", "source"), [([], None), ([mirror_of("sales", 9, False, MOVED)], "dr")])
+def test_the_state_is_verified_before_the_old_query_ends(restart, mirrors, source):
+    plan, new = restart(TOTALS, "state", replaced=["sales"], mirrors=mirrors)
+    assert [step.action for step in plan.steps] == ["definition.transfer_state", "definition.edit"]
+    assert plan.steps[0].arguments["from_mirror"] == source
+    assert new.inherited == InheritedState(TOTALS.id, 3, 9, "digest", 1)
+
+
+@pytest.mark.parametrize(
+    ("old", "start", "site"),
+    [
+        pytest.param(COPY, "earliest", {"mirrors": [mirror_of(DEFINITIONS_TOPIC)]}, id="definitions are still copied"),
+        pytest.param(
+            COPY,
+            "committed",
+            {"replaced": ["sales"], "mirrors": [mirror_of("sales", groups=MOVED)]},
+            id="the input is still copied",
+        ),
+        pytest.param(
+            COPY, "committed", {"replaced": ["sales"], "mirrors": [mirror_of("sales", 9)]}, id="the group was not moved"
+        ),
+        pytest.param(COPY, "state", {}, id="no state"),
+        pytest.param(
+            TOTALS, "state", {"replaced": ["sales"], "mirrors": [mirror_of("sales")]}, id="before the failover"
+        ),
+        pytest.param(
+            TOTALS, "state", {"replaced": ["sales"], "mirrors": [mirror_of("sales", 9, True, MOVED)]}, id="source lost"
+        ),
+        pytest.param(JOIN, "state", {"replaced": ["SHOPS"]}, id="one input was replaced"),
+        pytest.param(TOTALS, "state", {"checkpoint": ""}, id="no checkpoint"),
+        pytest.param(TOTALS, "state", {"replaced": ["sales"], "committed": 11}, id="an offset behind the new end"),
+        pytest.param(TOTALS, "state", {"replaced": ["sales"], "committed": None}, id="no offsets"),
+        pytest.param(TOTALS, "state", {"is_service_old": True}, id="an earlier service"),
+    ],
+)
+def test_a_restart_that_would_lose_or_double_results_is_refused(restart, old, start, site):
+    with pytest.raises(OperationFailed):
+        restart(old, start, **site)
+
+
+def test_a_flink_job_has_no_state_to_restart_from(restart):
+    with pytest.raises(UsageError):
+        restart(TOTALS._replace(engine="flink"), "state")
+
+
+def test_a_restart_from_the_beginning_warns_of_expired_input(restart):
+    assert "use --from committed" in restart(COPY, "earliest")[0].warnings[-1]
+    assert len(restart(COPY._replace(start_offsets={"sales": (2,)}), "earliest")[0].warnings) == 1
+
+
+def test_the_present_service_reports_that_it_can_inherit_a_state(monkeypatch):
+    def is_earlier(value):
+        answer(monkeypatch, store, committed_records=[SimpleNamespace(value=value)])
+        return store.has_earlier_reporter(None, Deadline(1), INHERITS_STATE)
+
+    _, value = status_record(QueryStatus("Q", "running", "instance", 0))
+    assert not is_earlier(value)
+    assert is_earlier(value.replace(INHERITS_STATE.encode(), b"other"))
+
+
+# -- the inherited changelog -------------------------------------------------------------------------------------------
+
+ENTRIES = [(b"1:1/1", b"a"), (b"2:1/1", b"b")]
+DIGEST = reduce(next_digest, (b"a", b"b"), digest_seed("OLD", TOTALS))
+HEIR = TOTALS._replace(inherited=InheritedState("OLD", 1, 2, DIGEST, 1))
+
+
+def test_a_definition_without_an_inherited_state_is_stored_as_by_earlier_releases():
+    assert "inherited" not in query_document(TOTALS)
+    assert query_from(query_document(HEIR)) == HEIR
+
+
+@pytest.mark.parametrize(
+    ("here", "there", "mirror", "is_usable"),
+    [
+        pytest.param(ENTRIES, [], None, True, id="complete"),
+        pytest.param(ENTRIES[:1], ENTRIES, None, False, id="incomplete"),
+        pytest.param([ENTRIES[0], (b"2:1/1", b"x")], [], None, False, id="altered"),
+        pytest.param(ENTRIES[:1], ENTRIES, "dr", True, id="completed from the source"),
+        pytest.param([], ENTRIES[:1], "dr", False, id="incomplete on the source"),
+    ],
+)
+def test_the_transfer_fails_unless_this_cluster_ends_up_with_the_state(monkeypatch, here, there, mirror, is_usable):
+    records = list(here)
+    answer(monkeypatch, state_transfer, _records=records, _source=None)
+    monkeypatch.setattr(state_transfer, "_copy", lambda *_: records.extend(there))
+    arguments = {"successor": query_document(HEIR), "from_mirror": mirror}
+    assert (state_transfer.transfer_state(fixed_session(), arguments, True), records) == ({}, here)
+    if is_usable:
+        assert state_transfer.transfer_state(fixed_session(), arguments, False) == {}
+    else:
+        with pytest.raises(OperationFailed):
+            state_transfer.transfer_state(fixed_session(), arguments, False)
+
+
+def test_a_changelog_that_is_out_of_reach_refuses_the_plan(monkeypatch):
+    def plan(here, there, mirror):
+        session, source = (fixed_session(SimpleNamespace(name="", topic_id=b"", error_code=n)) for n in (here, there))
+        answer(monkeypatch, state_transfer, _source=source.cluster)
+        return state_transfer.transfer_plan(session, HEIR, mirror)
+
+    absent = errors.UNKNOWN_TOPIC_OR_PARTITION
+    assert plan(0, absent, None).steps
+    assert plan(absent, 0, "dr").steps
+    for there, mirror in ((0, None), (absent, "dr")):
+        with pytest.raises(OperationFailed):
+            plan(absent, there, mirror)
+    with pytest.raises(AccessDenied):
+        plan(errors.TOPIC_AUTHORIZATION_FAILED, 0, None)
+
+
+def test_the_service_reads_an_inherited_changelog_from_its_beginning_whatever_its_id(monkeypatch, tmp_path):
+    answer(monkeypatch, ChangelogTopic, _current_id="copy", offsets=Range(0, 2))
+    monkeypatch.setattr(ChangelogTopic, "_records", lambda _, first, end: (entry for entry in ENTRIES[first:end]))
+    topic, file = ChangelogTopic(None, HEIR, Deadline(60), "OLD"), tmp_path / "state"
+    assert topic.name == HEIR.inherited.changelog_topic
+    assert list(topic.download(None, ChangelogSpan(40, 1, DIGEST), 2, file)()) == [b"a", b"b"]
+    for topic_id, last_step in (("original", 2), (None, 3)):
+        with pytest.raises(StateLost):
+            topic.download(topic_id, ChangelogSpan(0, 1, DIGEST), last_step, file)
+
+
+@pytest.mark.parametrize(("is_saved", "deleted"), [(None, {"ENDED"}), (False, {"ENDED"}), (True, {"ENDED", "OLD"})])
+def test_an_inherited_changelog_stays_until_the_heir_has_saved_its_state(monkeypatch, is_saved, deleted):
+    topics, defined = {"OLD", "ENDED", HEIR.id}, SimpleNamespace(queries={HEIR.id: HEIR}, unreadable={})
+    answer(monkeypatch, supervisor, changelog_query_ids=set(topics))
+    answer(monkeypatch, supervisor.QuerySupervisor, _deadline=Deadline(60))
+    monkeypatch.setattr(supervisor, "delete_changelogs", lambda _, ids, __: topics.difference_update(ids) or [])
+    service = object.__new__(supervisor.QuerySupervisor)
+    service._cluster, service._definitions = None, SimpleNamespace(is_current=lambda *_: True, defined=defined)
+    worker = SimpleNamespace(status=SimpleNamespace(is_state_saved=is_saved))
+    service._workers = {} if is_saved is None else {HEIR.id: worker}
+    service._sweep_changelogs(defined)
+    assert topics == {"OLD", "ENDED", HEIR.id} - deleted
+    assert (service._changelogs_sweep.left_s > 60) == bool(is_saved)
+
+
+def test_a_partition_without_a_commit_in_a_restored_topic_is_read_from_its_beginning(monkeypatch):
+    answer(monkeypatch, control, committed_offsets={COPY.id: {("sales", 0): 7}})
+    answer(monkeypatch, new_queries, record_ranges=[(0, 10), (0, 10)])
+    answer(monkeypatch, mirror_advice, local_copies=[])
+    old, session = COPY._replace(start_offsets={"sales": (5, 5)}), fixed_session()
+    topics, mirrored = {"sales": listed_topic("sales", 2)}, mirror_advice.MirroredQueries(session, [old])
+    assert control._after_commits(session, old, topics, {"sales": (0, 0)}, mirrored)[0] == {"sales": (7, 0)}
+
+
+@pytest.mark.parametrize(
+    ("run", "read", "state"), [(HEIR, 0, "inherited"), (HEIR, 1, "rebuilt"), (TOTALS, 0, "rebuilt")]
+)
+def test_an_heir_that_has_read_nothing_recovers_the_inherited_state(run, read, state):
+    store, committed = SimpleNamespace(save=lambda _: None), QueryCheckpoint({}, "sink", "token")
+    running = SimpleNamespace(
+        _query=run,
+        _committer=SimpleNamespace(check_sink=lambda _: 1),
+        _open_pipeline=lambda _: None,
+        _begin_state=lambda *_: setattr(store, "state", "inherited"),
+        _rebuild=lambda *_: setattr(store, "state", "rebuilt"),
+    )
+    QueryRun._recover(running, store, committed._replace(totals=committed.totals._replace(read=read)), None)
+    assert store.state == state
+
+
+def test_a_record_of_a_copy_is_newer_than_the_inherited_records_despite_a_lower_offset(tmp_path):
+    plan = plan_of_text(
+        "CREATE TABLE t AS SELECT customer, LATEST_BY_OFFSET(amount) AS a FROM orders GROUP BY customer;"
+    )
+    stepped = SteppedQuery(plan, tmp_path)
+    stepped.offsets["orders", 0] = 100
+    stepped.rows(OracleEvent("orders", 0, 1000, "k", {"customer": "ann", "amount": 1}))
+    stepped.pipeline = QueryPipeline(stepped.database, plan, None, generation=1)
+    stepped.offsets.clear()
+    assert stepped.rows(OracleEvent("orders", 0, 1000, "k", {"customer": "ann", "amount": 2})) == [("ann", 2)]
