@@ -1,0 +1,193 @@
+"""What a restore checks before it writes, in which order it writes, and what it advises."""
+
+from types import SimpleNamespace
+
+import pytest
+from support.fakes.fixed_readings import answer, commands_in, fixed_session, id_text, listed_topic
+from support.fakes.sql_queries import definitions_of, query, restarts_in
+
+from logctl.admin.changes.operation import Plan, ReadyPlan
+from logctl.admin.contexts.target import ConnectionSettings
+from logctl.common.errors import AccessDenied, Declined, UsageError
+from logctl.services.backup.admin import (
+    application_warnings,
+    restore,
+    restore_advice,
+    restore_groups,
+    restore_room,
+    restore_topic,
+)
+from logctl.services.backup.admin.location import StoreOptions
+from logctl.services.backup.admin.refusals import PartialRestore
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
+
+COPY, TOTALS = query("sales", "billed"), query("sales", "TOTALS", id="CTAS_TOTALS")
+CHECKPOINT = '{"step": 9, "changelog": ["id", 0, [40, 3, "digest"], null]}'
+
+
+def with_stores(variable, of_context):
+    settings = ConnectionSettings((), context=SimpleNamespace(backup_store=of_context), named_store=variable)
+    return SimpleNamespace(connection_settings=settings)
+
+
+@pytest.mark.parametrize(
+    ("option", "variable", "url", "is_printed"),
+    [
+        ("s3://o", "s3://v", "s3://o", True),
+        ("s3://o", "", "s3://o", True),
+        (None, "s3://v", "s3://v", True),
+        (None, None, "s3://c", False),
+    ],
+)
+def test_the_option_wins_over_the_variable_and_only_the_contexts_store_goes_unnamed(option, variable, url, is_printed):
+    session = with_stores(variable, "s3://c")
+    location = StoreOptions(option).locate(session)
+    assert (location["url"], "store" in restore_advice.store_arguments(session, location)) == (url, is_printed)
+
+
+@pytest.mark.parametrize(("variable", "of_context"), [("", "s3://c"), (" ", "s3://c"), (None, None)])
+def test_an_empty_variable_names_no_store(variable, of_context):
+    with pytest.raises(UsageError):
+        StoreOptions().locate(with_stores(variable, of_context))
+
+
+@pytest.fixture
+def topic_plans(monkeypatch):
+    """Plans topics of 50 bytes each. `volumes`: the broker and the free bytes of each directory on each volume."""
+
+    def planned(bases, volumes):
+        groups = [[SimpleNamespace(broker=broker, usable_bytes=free) for broker, free in one] for one in volumes]
+        answer(monkeypatch, restore_room, reported_log_dirs=[], by_file_system=groups)
+        planner = SimpleNamespace(saved={"service": None}, needed_bytes=50, plan=lambda *_: Plan(""))
+        answer(monkeypatch, restore, TopicPlanner=planner)
+        answer(monkeypatch, restore.RestoreRequest, _digest="")
+        request = restore.RestoreRequest(StoreOptions("s3://o"), *[()] * 10)
+        sources = [{"topic": name, "base": base} for name, base in bases.items()]
+        return request._topic_plans(fixed_session(brokers={1: None, 2: None}), None, sources, [])[0]
+
+    return planned
+
+
+@pytest.mark.parametrize(
+    ("volumes", "asks"),
+    [
+        pytest.param([[(1, 50)], [(2, 50)]], False, id="just fits"),
+        pytest.param([[(1, 50)], [(2, 49)]], True, id="a byte short"),
+        pytest.param([[(1, 60), (2, 60)]], True, id="a shared volume counts once"),
+        pytest.param([[(1, 1)]], False, id="a broker reports nothing"),
+    ],
+)
+def test_a_restore_that_may_fill_the_disks_needs_a_confirmation(topic_plans, volumes, asks):
+    assert [plan.needs_confirmation for plan in topic_plans({"a": "1", "b": "1"}, volumes).values()] == [asks, asks]
+
+
+@pytest.mark.parametrize("asks", [False, True])
+def test_a_partial_restore_keeps_the_need_for_a_confirmation(asks):
+    partial = PartialRestore(ReadyPlan(Plan("", needs_confirmation=asks)), {"orders": Declined("no")}, True)
+    assert partial.plan(None).needs_confirmation == asks
+
+
+def test_a_changelog_is_restored_after_the_definitions(topic_plans):
+    plans = topic_plans({TOTALS.changelog_topic: "1", DEFINITIONS_TOPIC: "3", "sales": "2"}, [])
+    assert list(plans) == ["sales", DEFINITIONS_TOPIC, TOTALS.changelog_topic]
+
+
+def test_a_restore_needs_the_write_right_unless_it_previews_or_continues(monkeypatch):
+    def check(operations, *, is_read_only=False, is_unfinished=False):
+        answer(monkeypatch, restore_topic, topic_operations={"orders": operations}, is_unfinished=is_unfinished)
+        session = fixed_session(is_read_only=is_read_only, client=SimpleNamespace(principal="User:ann"))
+        planner = SimpleNamespace(_session=session, _name="orders", _existing=listed_topic("orders"), _ledger=None)
+        restore_topic.TopicPlanner._check_write_right(planner)
+
+    read, write = 1 << 3, 1 << 4
+    check(write)
+    check(read, is_read_only=True)
+    check(read, is_unfinished=True)
+    with pytest.raises(AccessDenied):
+        check(read)
+
+
+def test_a_querys_checkpoint_is_restored_where_other_commit_metadata_is_dropped(monkeypatch):
+    committed = {}
+    answer(monkeypatch, restore_groups, keep_going=None, _refusals=[])
+    monkeypatch.setattr(restore_groups, "_commit", lambda _, __, wanted, ___: committed.update(wanted) or {})
+    saved = {name: {"type": "classic", "offsets": [(0, 5, "text")]} for name in (TOTALS.group_id, "app")}
+    partition = SimpleNamespace(keeps_distances=lambda _: False, new_offset=lambda _: 3)
+    restore_groups.move_groups(None, listed_topic("sales"), saved, [partition], overwrites=True, is_new=False)
+    assert {name: offsets["sales", 0].metadata for name, offsets in committed.items()} == {
+        TOTALS.group_id: "text",
+        "app": "",
+    }
+
+
+@pytest.mark.parametrize(
+    ("cluster_id", "with_schemas", "topic", "count"),
+    [
+        ("lost", "1", "a", 1),
+        ("lost", "2", "a", 0),
+        ("here", "1", "a", 0),
+        ("lost", "", "_schemas", 1),
+        ("lost", "", "a", 0),
+    ],
+)
+def test_records_of_another_cluster_that_are_newer_than_the_schemas_get_a_warning(
+    cluster_id, with_schemas, topic, count
+):
+    points = [
+        {"id": name, "cluster_id": cluster_id, "cluster_topics": [topic], "parts": ["schemas"] * (name == with_schemas)}
+        for name in "12"
+    ]
+    assert len(list(restore._stale_schema_warnings(fixed_session(), points, "2"))) == count
+
+
+@pytest.mark.parametrize(
+    ("sentence", "is_shown"),
+    [("topic orders: lost", True), ("topic orders2 was deleted", False), ("schemas failed", True)],
+)
+def test_a_points_problems_are_shown_unless_they_are_about_another_topic(sentence, is_shown):
+    assert restore._may_concern(sentence, "orders") == is_shown
+
+
+@pytest.mark.parametrize(
+    ("brokers", "commands"),
+    [
+        (1, []),
+        (2, ["topic alter orders --replication-factor 2"]),
+        (3, ["topic alter orders --replication-factor 3", "config set --topic orders min.insync.replicas=3"]),
+    ],
+)
+def test_the_advised_replication_never_stops_the_producers(brokers, commands):
+    topic = SimpleNamespace(name="orders", partitions=[0], replication_factor=1, configs={})
+    saved = {"partitions": [0], "replication_factor": 3, "configs": {"min.insync.replicas": "3"}}
+    warnings = restore_advice.in_place_warnings(fixed_session(brokers=range(brokers)), topic, saved, {})
+    assert commands_in(" ".join(warnings)) == commands
+
+
+def saved_topic(reader, *, records=1, metadata=None):
+    extents = [{"first_offset": 0, "records": records}] * records
+    groups = {} if metadata is None else {reader.group_id: {"offsets": [(0, 1, metadata)]}}
+    return {"id": id_text(1), "effective": {}, "groups": groups, "partitions": [{"extents": extents, "end_offset": 0}]}
+
+
+@pytest.mark.parametrize(
+    ("reader", "sales", "sets_offsets", "filled", "start"),
+    [
+        pytest.param(COPY, {"metadata": ""}, True, ["billed"], "committed", id="with offsets"),
+        pytest.param(COPY, {"metadata": ""}, False, ["billed"], "latest", id="--no-groups"),
+        pytest.param(COPY, {}, True, ["billed"], "latest", id="no saved offsets"),
+        pytest.param(COPY, {}, True, [], "committed", id="no results to double"),
+        pytest.param(COPY, {"records": 0}, True, ["billed"], "committed", id="no input to repeat"),
+        pytest.param(TOTALS, {"metadata": CHECKPOINT}, True, [TOTALS.changelog_topic], "state", id="with a state"),
+        pytest.param(TOTALS, {"metadata": CHECKPOINT}, True, [], "earliest", id="no changelog"),
+        pytest.param(TOTALS, {"metadata": ""}, True, [TOTALS.changelog_topic], "earliest", id="no checkpoint"),
+    ],
+)
+def test_a_query_on_a_restored_topic_is_advised_a_start_that_doubles_nothing(
+    monkeypatch, reader, sales, sets_offsets, filled, start
+):
+    existing = {name: listed_topic(name) for name in filled}
+    answer(monkeypatch, application_warnings, read_definitions=definitions_of(reader), topics_of=(existing, {}))
+    answer(monkeypatch, application_warnings, record_ranges=[(0, 1)], input_histories={})
+    topics, groups = {"sales": saved_topic(reader, **sales)}, {"sales": [reader.group_id] * sets_offsets}
+    [warning] = application_warnings._query_warnings(fixed_session(), None, topics, groups)
+    assert set(restarts_in(warning)) == {(reader.id, start), (reader.id, "earliest")}
