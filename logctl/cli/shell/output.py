@@ -364,12 +364,9 @@ def flush() -> None:
 
 def note(sentence: str) -> None:
     """Print a sentence for the operator on stderr. The commands of a procedure get a line each."""
-    lines = [sentence]
-    if "`, `logctl" in sentence:
-        from logctl.admin.listings.wording import procedure_lines
+    from logctl.admin.listings.wording import procedure_lines
 
-        lines = procedure_lines(sentence)
-    print("\n".join(map(neutral, lines)), file=sys.stderr, flush=True)
+    print("\n".join(map(neutral, procedure_lines(sentence))), file=sys.stderr, flush=True)
 
 
 def warn(sentence: str) -> None:
