@@ -92,6 +92,7 @@ def _of_user(name: str, belongings: Sequence[_Belonging], *, is_deleted: bool) -
     advice = f"to remove them: {'; '.join(commands)}"
     if not is_deleted:
         message = f"user {name} inherits {amounts} that the cluster already has for that name"
+        advice = f"that is right after a mirror or a restore; if an earlier user left them, run: {'; '.join(commands)}"
         return Consequence("user-inherits", Severity.WARNING, message, fields, advice)
     message = f"user {name} leaves behind {amounts}, which the next user of that name gets"
     if names["token"]:
