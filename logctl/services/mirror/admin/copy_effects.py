@@ -14,16 +14,18 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.mirror.admin.partition_progress import read_bounds
 from logctl.services.mirror.admin.service_effects import failovers_in
 from logctl.services.mirror.model.control import read_control
+from logctl.services.mirror.model.copy_settings import effective_values
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import UnmatchedRecords
-from logctl.services.mirror.model.source_starts import SourceStarts
-from logctl.services.mirror.model.topic_records import stored_topics
+from logctl.services.mirror.model.source_starts import SourceStarts, is_trim_reported, last_seen_starts
+from logctl.services.mirror.model.topic_records import StoredTopic, stored_topics
 from logctl.services.mirror.model.topic_settings import RETENTION_BYTES, RETENTION_MS, expires_by_time
 from logctl.tier.names import TOPIC_SWITCH
 
@@ -36,22 +38,51 @@ _SourceSettings = Mapping[str, Mapping[str, str]]
 
 
 def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the copies that are not tiered or not trimmed like their source topics. Both checks need the source."""
+    """Yield the copies that are not tiered or not trimmed like their source topics. Without the source, tiering is
+    unknown, and trims are judged by what the mirror has stored."""
     for source, definition, copied in failovers_in(plan, session):
-        if source is None:
-            continue
         session.deadline.renew()
         try:
-            found = topic_settings(source, sorted(copied), session.deadline)
-            settings = {topic: entry.values for topic, entry in found.items() if isinstance(entry, TopicSettings)}
-            if unread := sorted(found.keys() - settings.keys()):
-                yield unknown(f"cannot check whether the source has tiered or trimmed {join_names(unread)}")
-            for entry in chain(
-                _untiered(session, definition, settings), _untrimmed(session, source, definition, settings)
-            ):
+            stored = stored_topics(read_control(session.cluster, definition.name, session.deadline))
+            if source is None:
+                found = _of_lost_source(session, definition, {topic: stored[topic] for topic in copied})
+            else:
+                found = _of_source(session, source, definition, {topic: stored[topic] for topic in copied})
+            for entry in found:
                 yield entry._replace(advice=with_commands_for(session.target, entry.advice))
         except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
             yield unknown(f"cannot check whether the source has tiered or trimmed the topics: {error.message}")
+
+
+def _of_source(
+    session: Session, source: Cluster, definition: MirrorDefinition, stored: Mapping[str, StoredTopic]
+) -> Iterator[Consequence]:
+    found = topic_settings(source, sorted(stored), session.deadline)
+    settings = {topic: entry.values for topic, entry in found.items() if isinstance(entry, TopicSettings)}
+    if unread := sorted(found.keys() - settings.keys()):
+        yield unknown(f"cannot check whether the source has tiered or trimmed {join_names(unread)}")
+    yield from _untiered(session, definition, settings)
+    ids = {topic: target_id for topic in settings if is_trim_reported(topic) and (target_id := stored[topic].target_id)}
+    if ids:
+        starts = SourceStarts(source, session.cluster, definition).read(ids, session.deadline)
+        yield from _untrimmed(session, definition, starts, settings)
+
+
+def _of_lost_source(
+    session: Session, definition: MirrorDefinition, stored: Mapping[str, StoredTopic]
+) -> Iterator[Consequence]:
+    """The copies' settings stand for those of the source."""
+    trimmed = {topic: record for topic, record in stored.items() if record.source_firsts}
+    if not trimmed:
+        return
+    found = topic_settings(session.cluster, sorted(map(definition.target_topic, trimmed)), session.deadline)
+    settings = {
+        topic: effective_values(entry.values, record.held_back)
+        for topic, record in sorted(trimmed.items())
+        if isinstance(entry := found.get(definition.target_topic(topic)), TopicSettings)
+    }
+    starts = last_seen_starts(session.cluster, definition, trimmed, session.deadline)
+    yield from _untrimmed(session, definition, starts, settings)
 
 
 def _untiered(session: Session, definition: MirrorDefinition, settings: _SourceSettings) -> Iterator[Consequence]:
@@ -78,16 +109,11 @@ def _untiered(session: Session, definition: MirrorDefinition, settings: _SourceS
 
 
 def _untrimmed(
-    session: Session, source: Cluster, definition: MirrorDefinition, settings: _SourceSettings
+    session: Session, definition: MirrorDefinition, starts: Mapping[TopicPartition, int], settings: _SourceSettings
 ) -> Iterator[Consequence]:
     """Yield each copy with records before the source's start that the source's retention.ms does not explain. With a
     retention.bytes, the deletion may be ordinary, so the consequence is a note."""
     target, deadline = session.cluster, session.deadline
-    stored = stored_topics(read_control(target, definition.name, deadline))
-    # Kafka Streams trims its repartition topics continuously, and the mirror follows those trims.
-    topics = [topic for topic in settings if topic in stored and not topic.endswith("-repartition")]
-    ids = {topic: target_id for topic in topics if (target_id := stored[topic].target_id)}
-    starts = SourceStarts(source, target, definition).read(ids, deadline) if ids else {}
     if not starts:
         return
     bounds, _ = read_bounds(target, {copy for copy, _ in starts}, deadline)
@@ -96,8 +122,8 @@ def _untrimmed(
     for (copy, number), start in sorted(starts.items()):
         if (held := bounds.get((copy, number))) and held.first < start:
             surplus.setdefault(copy, {})[number] = range(held.first, start)
-    for topic in ids:
-        copy, values = definition.target_topic(topic), settings[topic]
+    for topic, values in settings.items():
+        copy = definition.target_topic(topic)
         spans = surplus.get(copy, {})
         if spans and expires_by_time(values):
             cutoff_ms = max(0, now_ms() - int(values[RETENTION_MS]))
@@ -129,7 +155,7 @@ def _trim_consequence(
         "source topic was filled again, as by recomputing a query, the target has the old and the new records"
     )
     commands = (f"`logctl topic trim {copy}:{number} --before-offset {span.stop}`" for number, span in spans.items())
-    advice = f"to delete the old records, run after the failover and before the consumers start: {', '.join(commands)}"
+    advice = f"to delete them, run after the failover and before consumers or queries start: {', '.join(commands)}"
     if kept:
         offsets = ",".join(f"{number}:{span.first}-{span.end}" for number, span in kept.items())
         advice = (

@@ -11,6 +11,32 @@ from logctl.client.routing import Cluster
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import positions_topic
 from logctl.services.mirror.model.offset_map import Accuracy, OffsetTranslator, Translation
+from logctl.services.mirror.model.topic_records import StoredTopic
+
+
+def is_trim_reported(topic: str) -> bool:
+    """Return False for a repartition topic: Kafka Streams trims it continuously, and the mirror follows those trims."""
+    return not topic.endswith("-repartition")
+
+
+def last_seen_starts(
+    target: Cluster, definition: MirrorDefinition, stored: Mapping[str, StoredTopic], deadline: Deadline
+) -> dict[TopicPartition, int]:
+    """Return what `SourceStarts.read` gave when the mirror last reached the source. Only the target is read."""
+    translator, starts = OffsetTranslator(target, definition.name), {}
+    translator.refresh(deadline)
+    for name, topic in stored.items():
+        for number, first in enumerate(topic.source_firsts):
+            position = translator.position((name, number))
+            if position is None or (position.source_topic_id, position.target_topic_id) != (
+                topic.source_id,
+                topic.target_id,
+            ):
+                continue
+            start = translator.translate((name, number), first)
+            if start is not None and start.accuracy is not Accuracy.BEFORE_MAP:
+                starts[definition.target_topic(name), number] = start.offset
+    return starts
 
 
 class SourceStarts:

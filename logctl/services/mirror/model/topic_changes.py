@@ -147,7 +147,10 @@ def _record(topic: PlannedTopic, before: StoredTopic | None) -> StoredTopic:
     if topic.has_other_records:
         return StoredTopic(None, {})
     memory = topic.memory._replace(left={**topic.memory.left, **topic.settings.changes})
-    return StoredTopic(topic.target_id, topic.settings.held_back, topic.source_id, settings=memory)
+    firsts = topic.source_firsts
+    if firsts is None:
+        firsts = before.source_firsts if before and before.source_id == topic.source_id else ()
+    return StoredTopic(topic.target_id, topic.settings.held_back, topic.source_id, None, memory, firsts)
 
 
 def _mirrored(topic: PlannedTopic) -> MirroredTopic:

@@ -52,6 +52,7 @@ class PlannedTopic:
     memory: CopySettings = field(default_factory=CopySettings)
     may_hold: bool = True
     may_delete: bool = True
+    source_firsts: tuple[int, ...] | None = None
 
     @property
     def is_new(self) -> bool:

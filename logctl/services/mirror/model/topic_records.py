@@ -33,13 +33,14 @@ class RecreatedSource(NamedTuple):
 class StoredTopic(NamedTuple):
     """`target_id` is None until the mirror has seen that the target topic holds no other records. Only then does the
     mirror change the topic. `source_id` is the source topic whose settings the copy follows. `settings` is None in
-    the records of release 0.3."""
+    the records of release 0.3. `source_firsts`: the first offset of each source partition, when last seen."""
 
     target_id: bytes | None
     held_back: Mapping[str, str]
     source_id: bytes | None = None
     recreated: RecreatedSource | None = None
     settings: CopySettings | None = None
+    source_firsts: tuple[int, ...] = ()
 
 
 def stored_topics(control: MirrorControl) -> dict[str, StoredTopic]:
@@ -77,7 +78,8 @@ def _stored_topic(fields: Mapping[str, Any]) -> StoredTopic:
     target_id, source_id, new_id = (None if fields.get(name) is None else bytes.fromhex(fields[name]) for name in _IDS)
     recreated = None if new_id is None else RecreatedSource(new_id, dict(fields["deleting"]))
     settings = None if fields.get("settings") is None else _copy_settings(fields["settings"])
-    return StoredTopic(target_id, dict(fields["held_back"]), source_id, recreated, settings)
+    firsts = tuple(map(int, fields.get("source_firsts", ())))
+    return StoredTopic(target_id, dict(fields["held_back"]), source_id, recreated, settings, firsts)
 
 
 def _copy_settings(fields: Mapping[str, Any]) -> CopySettings:
@@ -94,6 +96,8 @@ def topic_entry(topic: str, stored: StoredTopic | None) -> ControlEntry:
     new_id, deleting = stored.recreated or (None, {})
     ids = [None if one is None else one.hex() for one in (stored.target_id, stored.source_id, new_id)]
     fields: dict[str, Any] = {**dict(zip(_IDS, ids, strict=True)), "held_back": stored.held_back, "deleting": deleting}
+    if stored.source_firsts:
+        fields["source_firsts"] = stored.source_firsts
     if stored.settings is not None:
         parts = stored.settings._asdict().items()
         fields["settings"] = {key: dict(part) if isinstance(part, Mapping) else part for key, part in parts}

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
+from contextlib import suppress
 from functools import cache
 from typing import Final, NamedTuple
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -15,6 +17,7 @@ from logctl.services.mirror.model.control import ControlReader
 from logctl.services.mirror.model.definition import MirrorDefinition, MirroredTopic
 from logctl.services.mirror.model.instance_status import DENIED_EXTRA, MirrorProblem
 from logctl.services.mirror.model.progress import PartitionStop
+from logctl.services.mirror.model.source_starts import is_trim_reported
 from logctl.services.mirror.model.topic_changes import apply_topics
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.services.mirror.model.topic_planner import plan_topics
@@ -25,6 +28,7 @@ from logctl.services.mirror.server.registry_watch import RegistryWatch
 SchemaCopy = Callable[[MirrorDefinition, Collection[str], Deadline], Iterable[MirrorProblem]]
 """Copies the schemas for a definition and its source topics. The command line supplies it, because services may not
 import `admin`."""
+_FIRST_OFFSETS_S: Final = 2.0
 _REPLANNING_S: Final = 5.0
 """How long topics are planned again after another client, such as a second instance, changed a target topic first."""
 
@@ -72,6 +76,7 @@ class TopicFollower:
             if self._control.read(deadline).phase.is_failed_over:  # the failover has set the held-back settings
                 return FollowedTopics([], {}, {}, [])
             acl_problems = self._follow_acls(plan, deadline) if definition.copies_acls else []
+            self._read_source_firsts(plan, deadline)
             topics, stops = self._apply(plan, deadline)
             if not plan.is_outdated or patience.expired:
                 break
@@ -93,6 +98,16 @@ class TopicFollower:
             except LogctlError as error:
                 problems.append(MirrorProblem("schemas", error.message, error.hint))
         return FollowedTopics(topics, stops, plan.partitions, problems)
+
+    def _read_source_firsts(self, plan: TopicsPlan, deadline: Deadline) -> None:
+        """Add the first offsets that the source reports soon. From these, a failover finds trims without the source."""
+        numbers = {name: range(topic.partitions) for name, topic in plan.topics.items() if is_trim_reported(name)}
+        with suppress(LogctlError):
+            firsts = edges(self._source, numbers, deadline.at_most(_FIRST_OFFSETS_S)).first
+            for name in numbers:
+                known = [first for first in firsts.of(name) if first is not None]
+                if len(known) == len(numbers[name]):
+                    plan.topics[name].source_firsts = tuple(known) if any(known) else ()
 
     def _apply(self, plan: TopicsPlan, deadline: Deadline) -> tuple[list[MirroredTopic], dict[str, PartitionStop]]:
         changes = {name: _changes(plan, name) for name in plan.topics}

@@ -123,6 +123,7 @@ def test_a_trim_of_the_source_is_named_and_an_expiry_is_not(pair: ClusterPair) -
     a.fill("sums", 4)
     pair.run_once(*options)
     (entry,) = previewed(b, "copies-not-trimmed", "failover", "sums")
+    assert previewed(b, "copies-not-trimmed", "failover", "sums", "--source-lost") == [entry]
     follow(entry, "-y")
     pair.assert_equal("sums")
     assert previewed(b, "copies-not-trimmed", "failover", "sums") == []

@@ -37,7 +37,7 @@ def uncompared_reasons(row: VerifiedCopy) -> str:
     """Return why records of the row were not compared; empty if all were."""
     on_source = row["expired"] - row["expired_on_target"]
     reasons = [
-        (on_source, "record", "not compared: removed by retention from the source"),
+        (on_source, "record", "not compared: removed by retention or a trim from the source"),
         (row["expired_on_target"], "record", "only on the source: removed by retention or a trim from the target"),
         (row["compacted"], "record", "not compared: removed by compaction from the source or the target"),
         (row["unmapped"], "record", "not compared: too old for the mirror to match source and target offsets"),
