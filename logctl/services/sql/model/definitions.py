@@ -49,6 +49,13 @@ class InheritedState(NamedTuple):
         return CHANGELOG_PREFIX + self.query_id
 
 
+class ReplayedState(NamedTuple):
+    """The state that a restarted join of streams builds by reading its inputs up to its start offsets, without writing
+    results. `watermark_ms`: that of the old query at those offsets."""
+
+    watermark_ms: int | None
+
+
 class QueryDefinition(NamedTuple):
     """A continuous query. Under one `id` only `is_paused` and `flink_job_id` change, and the statement of a stream
     without state. No later query gets the same `id`, which consists of ASCII letters, digits and underscores.
@@ -86,6 +93,7 @@ class QueryDefinition(NamedTuple):
     foreign_ends: tuple[int, ...] | None = None
     joins_event_times: bool = False
     inherited: InheritedState | None = None
+    replayed: ReplayedState | None = None
 
     def is_merging(self, *, has_readers: bool) -> bool:
         """Return whether steps merge updates. A query of an earlier version does so until a query reads its result."""
@@ -260,10 +268,10 @@ def query_document(query: QueryDefinition) -> dict[str, Any]:
         "topic_ids": dict(query.topic_ids),
         "foreign_ends": None if query.foreign_ends is None else list(query.foreign_ends),
     }
-    if query.inherited is None:
-        del document["inherited"]  # tokens have a checksum of the record, as earlier releases wrote it
-    else:
-        document["inherited"] = query.inherited._asdict()
+    del document["inherited"], document["replayed"]  # tokens have a checksum of the record as earlier releases wrote it
+    for name, state in ("inherited", query.inherited), ("replayed", query.replayed):
+        if state is not None:
+            document[name] = state._asdict()
     return document
 
 
@@ -335,7 +343,12 @@ def query_from(document: Any) -> QueryDefinition:
         _foreign_ends(document),
         _optional(document, "joins_event_times", bool) or False,
         _inherited_state(_optional(document, "inherited", dict)),
+        _replayed_state(_optional(document, "replayed", dict)),
     )
+
+
+def _replayed_state(document: Any) -> ReplayedState | None:
+    return None if document is None else ReplayedState(_optional(document, "watermark_ms", int))
 
 
 def _inherited_state(document: Any) -> InheritedState | None:

@@ -52,3 +52,13 @@ def result_changes(
                 f"compaction removes the earlier rows of each key from topic {topic}, so old records are joined with "
                 f"the current rows: values in {sink} can change, and a record whose row was deleted finds no match"
             )
+
+
+def reads_from_start(query: QueryDefinition, histories: Mapping[str, InputHistory]) -> bool:
+    """Return whether the query began without state, and at or before the present start of each input."""
+    starts = (
+        (query.start_offset(topic, number), first)
+        for topic in query.input_topics
+        for number, first in enumerate(histories.get(topic, InputHistory()).firsts)
+    )
+    return not (query.inherited or query.replayed) and all(start <= first for start, first in starts)

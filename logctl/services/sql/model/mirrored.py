@@ -19,6 +19,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.services.sql.model.saved_state import can_replay
 
 if TYPE_CHECKING:
     from logctl.client.positions import TopicPartition
@@ -87,7 +88,7 @@ def doubling_problem(query: QueryDefinition, mirror: LocalCopies) -> str:
 def restart_start(query: QueryDefinition, *, has_moved_offsets: bool, has_state: bool = False) -> str:
     """Return the value of --from that continues the query without a second result for a stream's record. `has_state`:
     a saved state belongs to the offsets."""
-    if has_moved_offsets and has_state:
+    if has_moved_offsets and (has_state or can_replay(query)):
         return "state"
     if query.sink.kind == "TABLE":
         return "earliest"

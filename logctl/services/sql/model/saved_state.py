@@ -7,7 +7,9 @@ state, and their digest. A mirror and a restore carry that metadata along with t
 by their keys, so the changelog can be read in a copy too, where the offsets differ.
 
 `sql query restart --from state` stores these steps in the definition of the new query. The SQL service loads the state
-from the old query's changelog, and deletes that topic once the new query has saved its own state.
+from the old query's changelog, and deletes that topic once the new query has saved its own state. If that
+changelog is out of reach, a join of streams rebuilds its state from its inputs. A table does not: a total without its
+expired input would look right, so the operator must choose `--from earliest`.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Final
 
-from logctl.services.sql.model.definitions import InheritedState, QueryDefinition
+from logctl.services.sql.model.definitions import InheritedState, QueryDefinition, ReplayedState
 
 CHANGELOG_SETTINGS: Final = {"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 
@@ -75,4 +77,19 @@ def saved_state(query: QueryDefinition, checkpoint_text: str) -> InheritedState 
         match json.loads(checkpoint_text):
             case {"step": int(last_step), "changelog": [_, _, [_, int(first_step), str(digest), *_], _]}:
                 return InheritedState(query.id, first_step, last_step, digest, generation)
+    return None
+
+
+def can_replay(query: QueryDefinition) -> bool:
+    """Return whether the query is a join of streams in the SQL service."""
+    return query.engine == "logctl" and query.sink.kind == "STREAM" and needs_state(query)
+
+
+def replayed_state(query: QueryDefinition, checkpoint_text: str) -> ReplayedState | None:
+    """Return how a successor rebuilds the query's state; None for another query, and without a checkpoint. Without the
+    checkpoint's watermark, an outer join would write its unmatched records again."""
+    with suppress(ValueError, RecursionError):
+        match json.loads(checkpoint_text):
+            case {"watermark_ms": int() | None as watermark_ms} if can_replay(query):
+                return ReplayedState(watermark_ms)
     return None

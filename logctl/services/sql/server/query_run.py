@@ -232,17 +232,31 @@ class QueryRun:
         store.save(self.checkpoint)
 
     def _begin_state(self, store: QueryStore, announce: Announce) -> None:
-        """Replace the local state with that of a query that has read nothing: the inherited state, or else no rows."""
+        """Replace the local state with that of a query that has read nothing: an inherited, replayed or empty state."""
         inherited = self._query.inherited
         if inherited is None:
             store.discard()
             self._open_pipeline(store)
+            if self._query.replayed is not None:
+                self.checkpoint = self.checkpoint._replace(watermark_ms=self._query.replayed.watermark_ms)
+                announce("rebuilding", "reading the inputs up to the committed offsets, to rebuild the join's state")
+                self._replay_inputs(store)
             return
         topic = ChangelogTopic(self._cluster, self._query, self._lifetime, inherited.query_id)
         announce("rebuilding", f"loading the state of query {inherited.query_id} from topic {topic.name}")
         self._restore(store, topic, None, ChangelogSpan(0, inherited.first_step, inherited.digest), inherited.last_step)
         watermark_ms = EventTime.load(store.database).watermark_ms
         self.checkpoint = self.checkpoint._replace(watermark_ms=None if watermark_ms == NO_TIME else watermark_ms)
+
+    def _replay_inputs(self, store: QueryStore) -> None:
+        """Fill the empty state from all records before the checkpoint's offsets."""
+        ends = self.checkpoint.offsets
+        held = ranges(self._cluster, ends, False, self._deadline())
+        spans = {
+            partition: (held[partition].first, end) for partition, end in ends.items() if held[partition].first < end
+        }
+        parts = QueryEngineParts(self._plan, store.database, self._pipeline, None, self._schemas)
+        replay(self._cluster, parts, self.checkpoint, spans, self._limits.step_bytes, self._lifetime)
 
     def _restore(
         self, store: QueryStore, topic: ChangelogTopic, topic_id: str | None, span: ChangelogSpan, last_step: int
@@ -266,7 +280,7 @@ class QueryRun:
             self.checkpoint = committed
             announce("rebuilding", f"{_OUTDATED}; restoring it from topic {self._changelog.name}")
             self._restore(store, self._changelog, position.topic_id, position.complete, committed.step)
-        elif self._query.inherited is not None and not committed.totals.read:
+        elif (self._query.inherited or self._query.replayed) and not committed.totals.read:
             self.checkpoint = committed._replace(changelog=None)
             self._begin_state(store, announce)
         else:

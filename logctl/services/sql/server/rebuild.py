@@ -1,6 +1,7 @@
-"""Rebuilds a query's state from its input topics, up to a committed checkpoint, and proves that it is the same.
+"""Rebuilds a query's state from its input topics, up to a checkpoint.
 
-This serves only the queries that a release without changelogs has started, until their changelog is complete.
+This serves a restarted join of streams, and the queries that a release without changelogs has started, until their
+changelog is complete. For those earlier queries, fingerprints prove that the state is the same.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ class QueryEngineParts(NamedTuple):
     plan: QueryPlan
     database: duckdb.DuckDBPyConnection
     pipeline: QueryPipeline
-    fingerprints: StateFingerprints
+    fingerprints: StateFingerprints | None
     schemas: SqlSchemas
 
 
@@ -130,18 +131,23 @@ def replay(
                 derived_offsets=derived,
                 merges_updates=True,
             )
-            fingerprints.add(pipeline.joined_rows)
+            if fingerprints is not None:
+                fingerprints.add(pipeline.joined_rows)
             database.commit()
             reader.consume(0, result.load)
     database.begin()
     pipeline.restore_watermark(checkpoint.watermark_ms)
-    fingerprints.add(pipeline.joined_rows)
+    if fingerprints is not None:
+        fingerprints.add(pipeline.joined_rows)
     database.commit()
-    _check(parts, checkpoint, counts)
+    if fingerprints is not None:
+        _check(plan, fingerprints, checkpoint, counts)
 
 
-def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter[TopicPartition]) -> None:
-    streams = replayed_topics(parts.plan, "STREAM")
+def _check(
+    plan: QueryPlan, fingerprints: StateFingerprints, checkpoint: QueryCheckpoint, counts: Counter[TopicPartition]
+) -> None:
+    streams = replayed_topics(plan, "STREAM")
     for (topic, number), progress in checkpoint.partitions.items():
         if topic in streams and counts[topic, number] != progress.replay_records:
             raise RebuildImpossible(
@@ -149,9 +155,9 @@ def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter
                 f"of topic {topic}, and compaction has left {counts[topic, number]:,} records"
             )
     assert checkpoint.fingerprint is not None
-    found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
+    found, wanted = fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
     if found.table_rows != wanted.table_rows:
-        topic = " and ".join(sorted(replayed_topics(parts.plan, "TABLE")))
+        topic = " and ".join(sorted(replayed_topics(plan, "TABLE")))
         raise RebuildImpossible(
             f"the state had {wanted.table_rows:,} rows of topic {topic}, and compaction or retention has left "
             f"{found.table_rows:,} rows in the part of the topic that the query had read"

@@ -153,7 +153,7 @@ def test_a_lost_source_changes_the_advice_of_a_query_that_failed_earlier(pair: C
         fail_over(target, "--source-lost")
         for text in run_listing(target, "describe", "billed"), health(target, 1):
             assert text.index("logctl topic trim billed --to-latest") < text.index("--from committed")
-        assert "logctl topic trim billed --to-latest" in restart_preview(target)
+        assert "can repeat or miss results" in restart_preview(target)
 
 
 def restart_preview(side: MirrorSide) -> str:

@@ -52,8 +52,12 @@ def await_total(side: MirrorSide, total: int, newest: int) -> None:
     settles(last_row, [{"total": total, "newest": newest}], PATIENCE_S)
 
 
+def queries(side: MirrorSide) -> list[dict]:
+    return side.logctl("sql", "query", "list", "-o", "json").json["queries"]
+
+
 def the_query(side: MirrorSide) -> dict:
-    [query] = side.logctl("sql", "query", "list", "-o", "json").json["queries"]
+    [query] = queries(side)
     return query
 
 
@@ -125,7 +129,8 @@ def test_no_state_is_offered_or_taken_after_a_lost_source(pair: ClusterPair) -> 
     assert "the source cluster was lost" in refused_restart(pair.target)
 
 
-def test_a_join_pairs_records_from_before_and_after_a_failover(tmp_path: Path) -> None:
+@pytest.mark.parametrize("options", [(), ("--source-lost",)], ids=["saved state", "rebuilt state"])
+def test_a_join_pairs_records_from_before_and_after_a_failover(options: tuple[str, ...], tmp_path: Path) -> None:
     script = """
     CREATE STREAM a (id INT) WITH (KAFKA_TOPIC='a', VALUE_FORMAT='JSON');
     CREATE STREAM b (id INT, n INT) WITH (KAFKA_TOPIC='b', VALUE_FORMAT='JSON');
@@ -145,7 +150,34 @@ def test_a_join_pairs_records_from_before_and_after_a_failover(tmp_path: Path) -
         await_pairs(source, 1)
         pause(source)
         pair.run_once(*CARRIED)
-        follow(target, fail_over(target), "sql query restart")
+        follow(target, fail_over(target, *options), r"sql query restart \S+ --from state")
         target.produce("b", [NewRecord(None, b'{"id": 7, "n": 2}')])
         with SqlServiceProcess(tmp_path / "sql-target", target.address):
             await_pairs(target, 1, 2)
+
+
+def test_a_table_skips_the_results_that_a_lost_source_had_replaced(tmp_path: Path) -> None:
+    script = """
+    CREATE OR REPLACE STREAM raw (amount INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON');
+    CREATE OR REPLACE STREAM sales WITH (KAFKA_TOPIC='checked') AS SELECT amount FROM raw;
+    """ + SCRIPT.partition(";")[2]
+    with cluster_pair(tmp_path) as pair, SqlServiceProcess(tmp_path / "sql-source", pair.source.address):
+        source, target = pair
+        source.create("sales", 2, {"retention.ms": "-1"})
+        sell(source, 1, 2)
+        assert "enable.auto.offset.store=false" in source.logctl("sql", script, "-y").err
+        await_total(source, 3, 2)
+        pair.run_once(*CARRIED)
+        source.logctl("sql", "query", "pause", "--all", "-y")
+        settles(lambda: {query["state"] for query in queries(source)}, {"paused"}, PATIENCE_S)
+        source.logctl("topic", "trim", "checked", "totals", "--to-latest", "-y")
+        for name in "sales", "totals":
+            assert "for good" not in source.logctl("sql", "query", "restart", name, "--from", "earliest", "-y").err
+        await_total(source, 3, 2)
+        pair.run_once(*CARRIED)
+        fail_over(target, "--source-lost")
+        for name, start in ("sales", "committed"), ("totals", "earliest"):
+            target.logctl("sql", "query", "restart", name, "--from", start, "-y")
+        sell(target, 10)
+        with SqlServiceProcess(tmp_path / "sql-target", target.address):
+            await_total(target, 13, 10)

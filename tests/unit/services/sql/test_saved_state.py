@@ -9,7 +9,7 @@ import pytest
 
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogSpan, SnapshotProgress
 from logctl.services.sql.model.definitions import InheritedState
-from logctl.services.sql.model.saved_state import EntriesMissing, joined_entries, saved_state
+from logctl.services.sql.model.saved_state import EntriesMissing, joined_entries, replayed_state, saved_state
 from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint, offsets_of
 
 SPAN = ChangelogSpan(40, 3, "digest")
@@ -23,7 +23,9 @@ def query(sink="TABLE", inputs=("STREAM",), inherited=None):
 
 
 def metadata(position):
-    checkpoint = QueryCheckpoint({("t", 0): PartitionProgress(5)}, "sink", "token", step=9, changelog=position)
+    checkpoint = QueryCheckpoint(
+        {("t", 0): PartitionProgress(5)}, "sink", "token", step=9, watermark_ms=77, changelog=position
+    )
     return offsets_of(checkpoint)["t", 0].metadata
 
 
@@ -57,3 +59,10 @@ def test_a_copy_that_was_interrupted_and_repeated_gives_each_entry_once(seed):
     assert list(joined_entries(repeated, 2, 6)) == [b"".join(entries[step]) for step in range(2, 7)]
     with pytest.raises(EntriesMissing):
         list(joined_entries(records[:-1], 2, 7))
+
+
+def test_only_a_join_of_streams_with_a_checkpoint_is_rebuilt_from_its_inputs():
+    join = query("STREAM", ("STREAM", "STREAM"))
+    assert replayed_state(join, metadata(None)) == (77,)
+    assert replayed_state(join, "") is None
+    assert replayed_state(query("TABLE", ("STREAM", "STREAM")), metadata(None)) is None

@@ -15,7 +15,10 @@ from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.services.mirror.admin.finding import read_mirror
 from logctl.services.mirror.model.local_copies import LocalCopies
+from logctl.services.mirror.model.source_starts import last_seen_starts
+from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.new_queries import QueryStart
@@ -28,11 +31,11 @@ from logctl.services.sql.admin.definitions.plans import (
     submit_plan,
 )
 from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
-from logctl.services.sql.admin.definitions.state_transfer import WITHOUT_STATE, transfer_plan
+from logctl.services.sql.admin.definitions.state_transfer import WITHOUT_STATE, is_in_reach, transfer_plan
 from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
 from logctl.services.sql.admin.queries.mirror_advice import MirroredQueries
 from logctl.services.sql.admin.queries.positions import checkpoint_text, committed_offsets, kept_sink_partitions
-from logctl.services.sql.admin.queries.recomputing import input_histories
+from logctl.services.sql.admin.queries.recomputing import REPLAY_COST, input_histories
 from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import (
@@ -40,18 +43,20 @@ from logctl.services.sql.model.definitions import (
     RELATION_PREFIX,
     InheritedState,
     QueryDefinition,
+    ReplayedState,
     SqlDefinitions,
 )
-from logctl.services.sql.model.input_history import result_changes
+from logctl.services.sql.model.input_history import reads_from_start, result_changes
 from logctl.services.sql.model.ksql.statements import DropStatement
 from logctl.services.sql.model.mirrored import (
     competing_mirror,
     definitions_mirror,
     doubling_problem,
     origin_mirror,
+    restart_start,
     skipping_advice,
 )
-from logctl.services.sql.model.saved_state import needs_state, saved_state
+from logctl.services.sql.model.saved_state import can_replay, needs_state, replayed_state, saved_state
 from logctl.services.sql.model.status import INHERITS_STATE, UPGRADE_SERVICE
 
 
@@ -204,15 +209,19 @@ class RestartQuery(NamedTuple):
         sink_topic = new_queries.existing_topic(session, old.sink.topic)
         topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
         offsets = new_queries.start_offsets(session, old.inputs, topics, from_end=self.start == "latest")
-        inherited = _inheritable_state(session, old, topics, mirrored) if self.start == "state" else None
-        warnings = [] if inherited else [_consequence(old, self.start)]
+        state = _kept_state(session, old, topics, mirrored) if self.start == "state" else None
+        inherited = state if isinstance(state, InheritedState) else None
+        replayed = state if isinstance(state, ReplayedState) else None
+        warnings = [] if state else [_consequence(old, self.start)]
+        warnings += [REPLAY_COST] if replayed else []
         if self.start in ("committed", "state"):
-            reread = set() if inherited else new_queries.table_topics(old.inputs, is_skipping=True)
+            reread = set() if state else new_queries.table_topics(old.inputs, is_skipping=True)
             continued = {name: topic for name, topic in topics.items() if name not in reread}
             offsets, lost = _after_commits(session, old, continued, offsets, mirrored)
             warnings += lost
         elif self.start == "earliest":
-            warnings += _changed_results(session, old)
+            offsets, skipped = _without_replaced_results(session, old, definitions, offsets, mirrored)
+            warnings += [*skipped, *_changed_results(session, old, definitions)]
         sink_partitions, unknown = kept_sink_partitions(session.cluster, old, sink_topic, session.deadline)
         warnings += unknown
         new = old._replace(
@@ -224,6 +233,7 @@ class RestartQuery(NamedTuple):
             created_ms=now_ms(),
             sink_partitions=sink_partitions,
             inherited=inherited,
+            replayed=replayed,
         )
         edit = DefinitionEdit(new_queries=(new,), terminated_queries=(old.id,))
         apply_edit(deepcopy(definitions), edit)
@@ -266,28 +276,33 @@ def _refuse_mirrored_definition(session: Session, query: QueryDefinition, mirror
         )
 
 
-def _inheritable_state(
+def _kept_state(
     session: Session, query: QueryDefinition, topics: Mapping[str, Topic], mirrored: MirroredQueries
-) -> InheritedState:
-    """Return the state that belongs to the query's committed offsets. Raises OperationFailed if there is none."""
+) -> InheritedState | ReplayedState:
+    """Return how the state of the query's committed offsets comes back. Raises OperationFailed if it cannot."""
     problem = f"query {query.id} cannot restart with its state"
     if not needs_state(query):
         raise OperationFailed(f"query {query.id} has no state to keep", "restart the query with --from committed")
+    if new_queries.has_earlier_service(session, INHERITS_STATE):
+        raise OperationFailed(f"{problem}: the SQL service is of an earlier release", UPGRADE_SERVICE)
     copied = mirrored.copied(query)
-    if copied and (copied.mirror.is_unfinished or copied.mirror.phase.is_source_lost):
+    is_lost = copied is not None and copied.mirror.phase.is_source_lost
+    if copied and (copied.mirror.is_unfinished or (is_lost and not can_replay(query))):
         raise OperationFailed(f"{problem}: {copied.problem}", with_commands_for(session.target, copied.advice))
     ids = new_queries.topic_ids(topics)
     replaced = [name for name in topics if query.topic_ids.get(name) != ids.get(name)]
-    if replaced and len(replaced) < len(topics):
-        raise OperationFailed(f"{problem}: of its inputs, only {join_names(replaced)} was replaced", WITHOUT_STATE)
     committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
-    state = saved_state(query, checkpoint_text(session.cluster, query, session.deadline))
-    has_offsets = all(_has_fitting_offsets(session, topics[name], committed) for name in replaced)
-    if state is None or not has_offsets:
-        raise OperationFailed(f"{problem}: group {query.group_id} has no offsets with a saved state", WITHOUT_STATE)
-    if new_queries.has_earlier_service(session, INHERITS_STATE):
-        raise OperationFailed(f"{problem}: the SQL service is of an earlier release", UPGRADE_SERVICE)
-    return state
+    if not all(_has_fitting_offsets(session, topics[name], committed) for name in replaced):
+        raise OperationFailed(f"{problem}: group {query.group_id} lacks offsets in its new inputs", WITHOUT_STATE)
+    checkpoint = checkpoint_text(session.cluster, query, session.deadline)
+    is_one_checkpoint = len(replaced) in (0, len(topics))  # a restored input has the offsets of an earlier step
+    saved = saved_state(query, checkpoint) if is_one_checkpoint and not is_lost else None
+    replayed = replayed_state(query, checkpoint)
+    if saved and (replayed is None or is_in_reach(session, saved, copied.mirror.mirror if copied else None)):
+        return saved
+    if replayed is None:
+        raise OperationFailed(f"{problem}: no saved state belongs to the offsets of all its inputs", WITHOUT_STATE)
+    return replayed
 
 
 def _consequence(query: QueryDefinition, start: QueryStart) -> str:
@@ -309,11 +324,41 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     )
 
 
-def _changed_results(session: Session, query: QueryDefinition) -> list[str]:
-    """Return a warning if computing the query's results again can change them."""
-    changes = "; ".join(result_changes(query, input_histories(session, [query]), query))
+def _without_replaced_results(
+    session: Session,
+    query: QueryDefinition,
+    definitions: SqlDefinitions,
+    firsts: dict[str, tuple[int, ...]],
+    mirrored: MirroredQueries,
+) -> tuple[dict[str, tuple[int, ...]], list[str]]:
+    """Return `firsts` behind the results that the mirror's source had deleted, and a warning about them.
+    A mirror carries no trim, so the copy of a result that was computed again has the old and the new records."""
+    copied, offsets, warnings = mirrored.copied(query), dict(firsts), list[str]()
+    results = {other.sink.topic for other in definitions.queries.values()}
+    if copied is None or not (names := [name for name in firsts if name in results]):
+        return offsets, warnings
+    _, definition, control = read_mirror(session.cluster, copied.mirror.mirror, session.deadline)
+    stored = {name: record for name, record in stored_topics(control).items() if name in names}
+    starts = last_seen_starts(session.cluster, definition, stored, session.deadline)
+    for name in names:
+        offsets[name] = tuple(max(first, starts.get((name, n), 0)) for n, first in enumerate(firsts[name]))
+        if skipped := sum(offsets[name]) - sum(firsts[name]):
+            amount = counted(skipped, "offset")
+            warnings.append(f"the query skips the first {amount} of topic {name}, which the source cluster had deleted")
+    return offsets, warnings
+
+
+def _changed_results(session: Session, query: QueryDefinition, definitions: SqlDefinitions) -> list[str]:
+    """Return a warning if computing the query's results again can change them. An input that a later query computes
+    again from its beginning has lost nothing by its trim."""
+    histories = input_histories(session, definitions.queries.values())
+    for writer in definitions.queries.values():
+        topic = writer.sink.topic
+        if topic in histories and writer.created_ms > query.created_ms and reads_from_start(writer, histories):
+            histories[topic] = histories[topic]._replace(firsts=(), keeps_all=True)
+    changes = "; ".join(result_changes(query, histories, query))
     if changes and query.sink.kind == "STREAM":
-        start = "committed" if query.engine == "logctl" else "latest"
+        start = restart_start(query, has_moved_offsets=True)
         changes += f"; to keep the existing results, do not empty topic {query.sink.topic}, and use --from {start}"
     elif changes:
         changes += f"; rows in topic {query.sink.topic} are overwritten with results of the remaining records alone"
@@ -364,7 +409,11 @@ def _after_commits(
     copied, remedy = mirrored.copied(query), None
     if copied and copied.mirror.phase.is_source_lost:
         remedy = with_commands_for(session.target, copied.advice)
-        warnings.append(f"--from committed can repeat or miss results in {label(query.sink)}, because {remedy}")
+        describe = command_for(session.target, f"logctl sql query describe {query.id}")
+        warnings.append(
+            f"the restart can repeat or miss results in {label(query.sink)}, because the mirror's source was lost; "
+            f"`{describe}` gives the commands that compute all results again"
+        )
     elif not copied and (mirror := competing_mirror(query, committed, mirrored.mirrors)) and not mirror.is_unfinished:
         advice = with_commands_for(session.target, skipping_advice(query))
         warnings.append(f"{doubling_problem(query, mirror)}; instead, {advice}")

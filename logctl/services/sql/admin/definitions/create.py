@@ -13,10 +13,11 @@ from typing import Any, Final, NamedTuple, cast
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import now_ms
 from logctl.client.description import Support, description_of
+from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.names import MisspelledTopic, check_name
 from logctl.common.errors import AlreadyExists, OperationFailed, UsageError
 from logctl.services.sql.admin.answer import SqlOptions
@@ -165,6 +166,9 @@ class _DefinitionDraft:
             *self._replacements.warnings,
             *new_queries.service_warnings(self._session, self._queries),
         ]
+        if results := [query.sink.topic for query in self._queries if query.sink.topic in self._new_topics]:
+            topics = with_noun("topic", results)
+            warnings.append(f"the results in {topics} have transaction markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}")
         plans.append(Plan("", needs_confirmation=self._doubles_results))
         return sequence_of(title, plans, self._notes, warnings)
 

@@ -19,11 +19,11 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import create_table
-from logctl.common.errors import AccessDenied, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.services.mirror.admin.finding import kept_source, read_mirror
 from logctl.services.sql.admin.definitions.plans import QUERY
 from logctl.services.sql.admin.definitions.store import committed_records
-from logctl.services.sql.model.definitions import QueryDefinition, query_document, query_from
+from logctl.services.sql.model.definitions import InheritedState, QueryDefinition, query_document, query_from
 from logctl.services.sql.model.saved_state import (
     CHANGELOG_SETTINGS,
     EntriesMissing,
@@ -35,14 +35,23 @@ from logctl.services.sql.model.status import BROKER_TIME
 from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
-WITHOUT_STATE: Final = (
-    "to do without the state, preview a restart with --from earliest for a table, or --from committed for a stream"
-)
+WITHOUT_STATE: Final = "preview a restart with --from earliest, which computes the results again"
 
 
 class TransferStateArguments(TypedDict):
     successor: dict[str, Any]
     from_mirror: str | None
+
+
+def is_in_reach(session: Session, state: InheritedState, mirror: str | None) -> bool:
+    """Return whether this user can read the state's changelog, on this cluster or on the source of the mirror."""
+    topic, deadline = state.changelog_topic, session.deadline
+    try:
+        if _has_topic(session.cluster, topic, deadline):
+            return True
+        return mirror is not None and _has_topic(_source(session, mirror), topic, deadline)
+    except (AccessDenied, OperationFailed):
+        return False
 
 
 def transfer_plan(session: Session, successor: QueryDefinition, mirror: str | None) -> Plan:
@@ -95,9 +104,10 @@ def _has_topic(cluster: Cluster, topic: str, deadline: Deadline) -> bool:
 
 def _source(session: Session, mirror: str) -> Cluster:
     definition = read_mirror(session.cluster, mirror, session.deadline).definition
+    patience = session.deadline.at_most(session.deadline.left_s / 3)
     try:
-        return kept_source(session, definition, None).cluster
-    except (UsageError, Unreachable) as error:
+        return kept_source(session.until(patience), definition, None).cluster
+    except (UsageError, Unreachable, DeadlineExceeded) as error:
         raise OperationFailed(
             f"the query's state is on the source of mirror {mirror}: {error.message}",
             f"repeat the restart on a machine that reaches {definition.source}; {WITHOUT_STATE}",

@@ -21,9 +21,12 @@ RECOMPUTING_COSTS: Final = (
     "destinations first; a mirror's target keeps the old results too, until you trim it. The trim also deletes rows "
     "of other producers, and results whose input has expired"
 )
+REPLAY_COST: Final = (
+    "a join of streams without a saved state reads its inputs again, and finds no partners among expired records"
+)
 _START_COSTS: Final = {
     "committed": (
-        "With --from committed, results are repeated or missing only as far as the offsets are older or newer than "
+        "At its committed offsets, a query repeats or misses results as far as those offsets are older or newer than "
         "the results"
     ),
     "earliest": "With --from earliest, a table's rows no longer count input that has expired",
@@ -65,7 +68,7 @@ def recovery_advice(
     when: str,
 ) -> str:
     """Return the remedy for the `failed` ones among all `queries`. `starts`: for each failed query, the --from that
-    keeps its results. That way comes first if it keeps a state, or if computing again changes a stream's results."""
+    keeps its results. That way comes first if it keeps a table's state, or if the other way changes a stream."""
     affected = _affected(failed, queries)
     changes = {query.id: list(result_changes(query, histories, query)) for query in affected}
     reasons = "; ".join(sentence for sentences in changes.values() for sentence in sentences)
@@ -73,7 +76,8 @@ def recovery_advice(
     keeping = f"run {when}: {_keeping_steps(failed, starts)}"
     start = f"computing the results again can change them: {reasons}. To" if reasons else "to"
     changes_stream = any(changes[query.id] for query in affected if query.sink.kind == "STREAM")
-    if changes_stream or "state" in starts.values():
+    keeps_table = any(starts[query.id] == "state" for query in failed if query.sink.kind == "TABLE")
+    if changes_stream or keeps_table:
         return f"{start} keep the existing results, {keeping}. To replace the results instead, {replacing}"
     return f"{start} replace the results, {replacing}. To keep the existing results instead, {keeping}"
 
@@ -81,7 +85,8 @@ def recovery_advice(
 def _keeping_steps(failed: Sequence[QueryDefinition], starts: Mapping[str, str]) -> str:
     """Return the commands that restart the queries without emptying a topic, and what each kind of start costs."""
     restarts = (restart_command(query, starts[query.id]) for query in failed)
-    costs = (cost for start, cost in _START_COSTS.items() if start in starts.values())
+    used = {"committed" if start == "state" else start for start in starts.values()}
+    costs = (cost for start, cost in _START_COSTS.items() if start in used)
     return ". ".join((", ".join((*_pausing_steps(failed), *restarts)), *costs))
 
 
