@@ -1,0 +1,170 @@
+"""When an apply stops for drift or for unreadable applied values, and what it stores afterwards."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.drift import Author, Difference
+from logctl.admin.changes.effect import Effect, Risk
+from logctl.admin.changes.operation import Change, Plan, StateFiles
+from logctl.admin.changes.snapshot import Resource
+from logctl.admin.contexts.session import Session
+from logctl.admin.journal.applied import Applied
+from logctl.admin.state import drift_guard, plan_rights, pruned
+from logctl.admin.state.drift_text import unused_reverts, with_decisions
+from logctl.client.deadline import Deadline
+from logctl.common.errors import AccessDenied, Declined, OperationFailed
+
+TOPIC, ACL = Resource("topic", "t"), Resource("acl", "allow User:a read on topic *")
+SETTING = Difference(TOPIC, "segment.ms", "1", "2", where="f:1")
+REVOKED = Difference(ACL, "exists", None, "true", where="f:2", author=Author("plan", "ann", "2"))
+DELETION = (Effect(Risk.DESTRUCTIVE, resource=TOPIC, deletes=True),)
+
+
+def session(warnings):
+    return Session(SimpleNamespace(cluster_id="c", warn_operator=warnings.append), Deadline(5), 5, {})
+
+
+@pytest.mark.parametrize(
+    ("on_drift", "options", "stops"),
+    [
+        (None, {}, False),
+        ("revert", {}, False),
+        ("keep", {}, True),
+        ("refuse", {}, True),
+        ("revert", {"prunes": True}, True),
+        (None, {"checks_drift": True}, True),
+    ],
+)
+def test_unreadable_applied_values_stop_the_choices_that_depend_on_them(monkeypatch, on_drift, options, stops):
+    monkeypatch.setattr(drift_guard, "APPLIED", SimpleNamespace(outage=lambda _: OperationFailed("down")))
+    warnings = []
+    if stops:
+        with pytest.raises(OperationFailed):
+            drift_guard.read_last_applied(session(warnings), on_drift, **options)
+    else:
+        assert drift_guard.read_last_applied(session(warnings), on_drift, **options) is None
+    assert bool(warnings) != stops
+
+
+@pytest.mark.parametrize(
+    ("on_drift", "is_shared", "keeps"), [("keep", True, True), ("keep", False, False), (None, True, False)]
+)
+def test_unrecorded_values_are_protected_only_on_request_with_a_teams_record(monkeypatch, on_drift, is_shared, keeps):
+    store = SimpleNamespace(outage=lambda _: None, stored=lambda _: [])
+    monkeypatch.setattr(drift_guard, "APPLIED", store)
+    monkeypatch.setattr(drift_guard, "is_shared", lambda _: is_shared)
+    assert drift_guard.read_last_applied(session([]), on_drift).keeps_unrecorded is keeps
+
+
+def checked(monkeypatch, *, is_shared=True, effects=(), **files):
+    monkeypatch.setattr(drift_guard, "is_shared", lambda _: is_shared)
+    plan = Plan("apply", state_files=StateFiles(**files), effects=effects)
+    return drift_guard._with_drift_warnings(plan, session([])).state_files
+
+
+@pytest.mark.parametrize(
+    ("drift", "case", "is_refused"),
+    [
+        (REVOKED, {}, True),
+        (REVOKED, {"is_shared": False}, False),
+        (REVOKED, {"on_drift": "revert"}, False),
+        (REVOKED._replace(is_chosen=True), {}, False),
+        (REVOKED._replace(is_chosen=True), {"on_drift": "refuse"}, False),
+        (REVOKED._replace(is_kept=True), {"on_drift": "keep"}, False),
+        (SETTING, {}, False),
+    ],
+)
+def test_yes_does_not_confirm_a_harmful_revert_that_nobody_chose(monkeypatch, drift, case, is_refused):
+    files = checked(monkeypatch, drift=(drift,), **case)
+    assert isinstance(files.unprompted_refusal, Declined) is is_refused
+    assert [one.kind for one in files.consequences] == ["drift-kept" if drift.is_kept else "changes-reverted"]
+
+
+@pytest.mark.parametrize("on_drift", ["keep", "refuse"])
+def test_keep_and_refuse_stop_even_a_harmless_revert(monkeypatch, on_drift):
+    with pytest.raises(Declined):
+        checked(monkeypatch, drift=(SETTING,), on_drift=on_drift)
+
+
+@pytest.mark.parametrize("drift", [(), (SETTING,)])
+@pytest.mark.parametrize(
+    ("effects", "on_drift", "is_refused"), [(DELETION, None, True), ((), None, False), (DELETION, "revert", False)]
+)
+def test_yes_deletes_no_records_from_an_outdated_checkout(monkeypatch, drift, effects, on_drift, is_refused):
+    outdated = (warning("outdated-checkout", "the checkout is outdated"),)
+    files = checked(monkeypatch, drift=drift, effects=effects, on_drift=on_drift, consequences=outdated)
+    assert isinstance(files.unprompted_refusal, Declined) is is_refused
+
+
+def test_a_recreated_topic_gets_one_warning_with_the_restore_command(monkeypatch):
+    drift = [SETTING._replace(field=name, is_recreated=True) for name in "ab"]
+    files = checked(monkeypatch, drift=(*drift, SETTING._replace(resource=Resource("topic", "u"))))
+    [found] = [one for one in files.consequences if one.kind == "topic-recreated"]
+    assert "backup restore --topic t --replace" in found.advice
+
+
+@pytest.mark.parametrize(
+    ("on_drift", "patterns", "chosen", "kept"),
+    [
+        (None, [], [], []),
+        ("keep", [], [], [0, 1, 2]),
+        ("keep", ["topic/t"], [0], [1, 2]),
+        ("keep", ["acl/*"], [1, 2], [0]),
+        ("keep", [ACL.name], [1], [0, 2]),
+    ],
+)
+def test_revert_drift_chooses_by_pattern_unless_a_resource_has_that_name(on_drift, patterns, chosen, kept):
+    narrow = REVOKED._replace(resource=Resource("acl", ACL.name.replace("*", "t")))
+    drift = with_decisions([SETTING, REVOKED, narrow], on_drift, patterns)
+    assert [index for index, one in enumerate(drift) if one.is_chosen] == chosen
+    assert [index for index, one in enumerate(drift) if one.is_kept] == kept
+    assert len(list(unused_reverts(drift, [*patterns, "topic/other"]))) == 1
+
+
+@pytest.mark.parametrize(("patterns", "is_kept"), [([], True), (["topic/t"], False)])
+def test_an_added_setting_stays_unless_its_resource_is_named(patterns, is_kept):
+    [drift] = with_decisions([SETTING._replace(is_added=True)], "revert", patterns)
+    assert drift.is_kept is is_kept
+
+
+@pytest.mark.parametrize(
+    ("undone", "recorded", "restored"), [("apply", [], ["acl"]), ("revoke", [], []), ("apply", ["acl"], [])]
+)
+def test_the_undo_of_an_apply_restores_the_records_of_acls_but_not_of_topics(monkeypatch, undone, recorded, restored):
+    names = {"acl": f"acl/{ACL.name}", "topic": "topic/t"}
+    records, added = {name: Applied(name) for name in names.values()}, []
+    plans = [SimpleNamespace(plan_id=name, is_of_state_files=name == "apply") for name in ("apply", "revoke")]
+    store = SimpleNamespace(read=lambda _: [names[one] for one in recorded], add=lambda _, new: added.extend(new))
+    monkeypatch.setattr(pruned, "_PRUNED", SimpleNamespace(readable=lambda _: records))
+    monkeypatch.setattr(pruned, "APPLIED", store)
+    monkeypatch.setattr(pruned, "journal_to_read", lambda *_, **__: None)
+    monkeypatch.setattr(pruned, "plans_in", lambda *_, **__: plans)
+    undo = Plan("undo", (Change(ACL, None, {}), Change(TOPIC, None, {})))
+    pruned.restore_pruned_records(session([]).cluster, undo, undone)
+    assert [entry.name for entry in added] == [names[one] for one in restored]
+
+
+DESCRIBE, DESCRIBE_CONFIGS = 1 << 8, 1 << 10
+
+
+@pytest.mark.parametrize(
+    ("section", "on_cluster", "on_topic", "grants"),
+    [
+        ("topics", 0, -1, []),
+        ("acls", 0, -1, ["describe --cluster"]),
+        ("acls", DESCRIBE, -1, []),
+        ("quotas", DESCRIBE_CONFIGS, -1, ["alter-configs --cluster"]),
+        ("topics", 0, DESCRIBE | DESCRIBE_CONFIGS, ["alter alter-configs --topic t"]),
+        ("topics", 0, 0, ["describe describe-configs --topic t", "alter alter-configs create --topic t"]),
+    ],
+)
+def test_a_denied_plan_asks_for_no_more_rights_than_it_lacks(monkeypatch, section, on_cluster, on_topic, grants):
+    monkeypatch.setattr(plan_rights, "cluster_operations", lambda *_: on_cluster)
+    monkeypatch.setattr(plan_rights, "topic_operations", lambda *_: {"t": on_topic})
+    error, cluster = AccessDenied("no"), SimpleNamespace(client=SimpleNamespace(principal="User:ci"))
+    declared = SimpleNamespace(topics=[TOPIC], concerns=section.__eq__)
+    plan_rights.name_missing_rights(error, Session(cluster, Deadline(5), 5, {}), declared)
+    commands = [one.replace("--operation ", "") for one in (error.hint or "").split("`") if one.startswith("logctl")]
+    assert commands == [f"logctl acl grant --principal User:ci {grant}" for grant in grants]
