@@ -1,0 +1,102 @@
+"""What a round of a watch passes to the senders, and when the lag of a group has ended."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from logctl.admin.contexts.session import FrontEnd
+from logctl.admin.health.causes.evidence import GROUPS, Evidence
+from logctl.admin.health.causes.model import cause
+from logctl.admin.health.notifications import endings, notifier
+from logctl.admin.health.notifications.problems import Problem
+from logctl.admin.health.notifications.scope import WatchScope
+from logctl.admin.lag.verdict import LagVerdict
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
+from logctl.common.errors import AccessDenied, UsageError
+
+NOW_MS = 1_000_000
+OURS, THEIRS = (cause("group-stalled", "warning", f"group {name}", "", "") for name in ("ours", "theirs"))
+DOWN = cause("broker-down", "warning", "broker 2", "", "")
+EVIDENCE = Evidence(SimpleNamespace(topics={"t": None}), [], NOW_MS)._replace(
+    has_groups=True, listed_groups=frozenset({"ours", "theirs"}), checked_groups=frozenset({"ours"})
+)
+
+
+def watch(monkeypatch, scope, problems=()):
+    """Return a function that plays a round, and the list of the watch's warnings."""
+    monkeypatch.setattr(notifier, "gaps_of", lambda _: [])
+    warnings = []
+    session = SimpleNamespace(cluster=None, front_end=FrontEnd(warn=warnings.append))
+    made = notifier.HealthNotifier(session, [SimpleNamespace(open_problems=problems)], 30, scope)
+
+    def play(evidence=EVIDENCE):
+        return made._round_of(SimpleNamespace(items=[{"causes": [OURS, THEIRS, DOWN]}], observed=evidence)).causes
+
+    return play, warnings
+
+
+@pytest.mark.parametrize(
+    ("scope", "problems", "causes"),
+    [
+        (WatchScope(), [], [OURS, THEIRS, DOWN]),
+        (WatchScope(groups=["ou*"]), [], [OURS, DOWN]),
+        (WatchScope(topics=["t*"]), [], [DOWN]),
+        (WatchScope(groups=["ours"]), [Problem(THEIRS, 1)], [OURS, THEIRS, DOWN]),
+    ],
+)
+def test_a_team_hears_of_its_groups_of_the_cluster_and_of_open_problems(monkeypatch, scope, problems, causes):
+    play, warnings = watch(monkeypatch, scope, problems)
+    assert (play(), warnings) == (causes, [])
+
+
+def test_a_pattern_without_a_match_warns_once_when_the_names_are_known(monkeypatch):
+    play, warnings = watch(monkeypatch, WatchScope(groups=["typo"]))
+    play(EVIDENCE._replace(unread={GROUPS: AccessDenied("no")}))
+    assert warnings == []
+    play()
+    play()
+    assert len(warnings) == 1
+
+
+def test_a_regular_expression_stops_only_a_watch_that_has_just_begun(monkeypatch):
+    with pytest.raises(UsageError):
+        watch(monkeypatch, WatchScope(groups=["^ou.*"]))[0]()
+    play, warnings = watch(monkeypatch, WatchScope(groups=["^ou.*"]))
+    watch(monkeypatch, WatchScope(groups=["typo"]))[0]()
+    play(EVIDENCE._replace(has_groups=False))
+    play()
+    assert len(warnings) == 1
+
+
+@pytest.mark.parametrize(
+    ("verdict", "is_growing", "gone_s", "expected"),
+    [
+        ({}, False, 0, True),
+        ({}, True, 0, False),
+        ({"word": "unsubscribed"}, False, 0, True),
+        ({"word": "stalled"}, False, 0, None),
+        ({"progress": "waiting"}, False, 0, None),
+        ({"progress": "delayed"}, True, 0, True),
+        ({"progress": "delayed", "excused_s": 100}, True, 0, False),
+        ({"progress": "delayed", "excused_s": 109}, False, 0, True),
+        ({"progress": "delayed", "excused_s": 111}, False, 0, None),
+        ({"progress": "between-runs", "excused_s": 100}, False, 299, False),
+        ({"progress": "between-runs", "excused_s": 100}, True, 300, True),
+    ],
+)
+def test_only_a_declared_delay_or_an_earlier_habit_ends_a_lag(verdict, is_growing, gone_s, expected):
+    partition = SimpleNamespace(oldest_ms=1), LagVerdict("ok", "")._replace(**verdict)
+    backlogs = [SimpleNamespace(group="ours", partitions=[partition])]
+    evidence = EVIDENCE._replace(backlogs=backlogs, growing_groups={"ours"} if is_growing else set())
+    problem = Problem(OURS, 1, gone_ms=NOW_MS - gone_s * 1000, usual_s=100)
+    assert endings.has_recovered(evidence, [], (), problem) is expected
+
+
+@pytest.mark.parametrize(("is_restored", "lag", "expected"), [(True, 0, {"ours"}), (False, 0, set()), (True, 1, set())])
+def test_a_restarted_watch_finds_the_reset_that_removed_a_lag(monkeypatch, is_restored, lag, expected):
+    log = GroupLog({("t", 0): [LoggedCommit(2, 9)]}, [MemberChange(1, frozenset())], [])
+    monkeypatch.setattr(endings, "recent_logs", lambda _, members, deadline: dict.fromkeys(members, log))
+    described = [SimpleNamespace(group=SimpleNamespace(name="ours", members=[]), total=lag)]
+    evidence = EVIDENCE._replace(described_groups=described)
+    problems = [Problem(OURS, 1, is_restored=is_restored)]
+    assert endings.with_earlier_resets(None, evidence, problems, None).reset_groups == expected
