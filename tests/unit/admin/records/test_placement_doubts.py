@@ -1,0 +1,154 @@
+"""Where a single record goes, and the warnings about keys that may be separated or replaced."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from logctl.admin.records import key_placement, single_write
+from logctl.admin.records.placement_rule import (
+    KeyLayout,
+    PartitionerChoice,
+    Placement,
+    choose_placement,
+    placement_doubt,
+    returned_keys_doubt,
+)
+from logctl.client.deadline import Deadline
+from logctl.client.producing.partitioner import partition_for
+from logctl.common.errors import AccessDenied, Unreachable, UsageError
+from logctl.wire.records import NewRecord
+
+NO_CHOICE = PartitionerChoice()
+
+
+def keys(partitioner, count, first=0):
+    return {(key, partition_for(key, count, partitioner)) for key in (b"k%d" % (first + n) for n in range(30))}
+
+
+MURMUR, CRC, EMPTY = KeyLayout(keys("murmur2", 4), 4), KeyLayout(keys("crc32", 4, 100), 4), KeyLayout((), 4)
+BY_HAND = {(b"h%d" % number, number % 4) for number in range(30)}
+
+
+@pytest.mark.parametrize(
+    ("target", "source", "placement", "warns"),
+    [
+        (EMPTY, CRC, ("crc32", True), False),
+        (MURMUR, CRC, ("murmur2", False), False),
+        (MURMUR, KeyLayout(BY_HAND, 4), ("murmur2", True), True),
+        (MURMUR, KeyLayout(BY_HAND, None), ("murmur2", True), True),
+        (MURMUR, KeyLayout({(key, number % 3) for key, number in BY_HAND}, None), ("murmur2", False), False),
+        (EMPTY, KeyLayout(BY_HAND, 5), ("murmur2", False), True),
+        (EMPTY, KeyLayout(keys("crc32", 4), None), ("crc32", True), False),
+        (EMPTY, KeyLayout(keys("crc32", 3), None), ("crc32", False), False),
+        (EMPTY, KeyLayout(BY_HAND, None), ("murmur2", True), False),
+        (EMPTY, KeyLayout(BY_HAND, None, 4), ("murmur2", False), True),
+        (EMPTY, KeyLayout({(key, number % 3) for key, number in BY_HAND}, None), ("murmur2", True), True),
+    ],
+)
+def test_records_keep_their_partitions_only_where_their_keys_belong(target, source, placement, warns):
+    assert choose_placement(NO_CHOICE, target, source) == placement
+    assert bool(placement_doubt("t", Placement(*placement), NO_CHOICE, target, source, "")) is warns
+
+
+@pytest.mark.parametrize(
+    ("returned", "target", "advised"),
+    [
+        (keys("murmur2", 4, 200), MURMUR, None),
+        (keys("murmur2", 3, 200), MURMUR, "murmur2"),
+        (keys("crc32", 3), EMPTY, "crc32"),
+        (BY_HAND, EMPTY, None),
+        (BY_HAND, CRC, "crc32"),
+    ],
+)
+def test_dead_letters_warn_if_their_keys_now_belong_elsewhere(returned, target, advised):
+    warning = returned_keys_doubt("t", returned, target, "murmur2")
+    assert warning.endswith(f"--partitioner {advised}") if advised else not warning
+
+
+def test_a_copy_keeps_the_order_of_keys_and_dead_letters_keep_their_partitions(monkeypatch):
+    monkeypatch.setattr(key_placement, "configured_partitioner", lambda *_: None)
+    monkeypatch.setattr(key_placement, "topic_layout", lambda _, topic, count=None: CRC if topic == "b" else EMPTY)
+    session = SimpleNamespace(cluster=None, target=None, connection_settings=None, deadline=Deadline(5))
+    counts = dict.fromkeys("abc", 4)
+    assert key_placement.copy_placement(session, session, None, counts, None) == ("crc32", True)
+    assert key_placement.copy_placement(session, session, None, counts, "murmur2") == ("murmur2", False)
+    with pytest.raises(UsageError, match="order"):
+        key_placement.copy_placement(session, session, "s", counts, "random")
+
+
+@pytest.mark.parametrize(
+    ("key", "present", "advice"),
+    [
+        (b"42", [bytes(8)], "--key-format long"),
+        (b"42", [bytes(4)], "--key-format int"),
+        (b"42", [bytes(6)], "--encode-key"),
+        (b"42", [bytes(8), b"text"], ""),
+        (b"42", [], ""),
+        (bytes(8), [bytes(8)], ""),
+    ],
+)
+def test_a_key_of_text_among_binary_keys_is_reported(key, present, advice):
+    warning = key_placement.text_key_warning("t", key, [(own, 0) for own in present])
+    assert advice in warning if advice else not warning
+
+
+@pytest.mark.parametrize(
+    ("policy", "present", "expected"),
+    [
+        ("delete", [(b"new", 6)], (False, False)),
+        ("compact", [], (False, False)),
+        ("compact,delete", [(b"new", 6)], (True, True)),
+        ("compact", [(b"new", 5)], (True, False)),
+        ("compact", [(b"new", 6), (b"old", 7)], (True, False)),
+    ],
+)
+def test_a_load_into_a_filled_compacted_topic_warns_and_counts_newer_values(monkeypatch, policy, present, expected):
+    sample = [(0, NewRecord(b"k", value, (), time_ms)) for value, time_ms in present]
+    monkeypatch.setattr(key_placement, "topic_configs", lambda *_: ({"t": [SimpleNamespace(value=policy)]}, {}))
+    monkeypatch.setattr(key_placement, "newest_records", lambda *_: sample)
+    warning = key_placement.replacement_warning(None, "t", [NewRecord(b"k", b"old", (), 5)])
+    assert (bool(warning), "1 key" in warning) == expected
+
+
+def placed(monkeypatch, value, partition, holders, target=CRC):
+    def search(*_):
+        if isinstance(holders, Exception):
+            raise holders
+        return {b"k0": holders} if holders else {}
+
+    monkeypatch.setattr(single_write, "check_target", lambda *_: None)
+    monkeypatch.setattr(key_placement, "partition_count", lambda *_: 4)
+    monkeypatch.setattr(key_placement, "topic_layout", lambda _, topic: target if topic == "t" else CRC)
+    monkeypatch.setattr(key_placement, "tombstones_need_search", lambda *_: True)
+    monkeypatch.setattr(key_placement, "held_ranges", lambda *_: {})
+    monkeypatch.setattr(key_placement, "partitions_with_keys", search)
+    found = single_write.place_record(None, NewRecord(b"k0", value), "t", partition, NO_CHOICE, Deadline(5), "s")
+    return found.partitions, bool(found.warning)
+
+
+HOME = partition_for(b"k0", 4, "crc32")
+
+
+@pytest.mark.parametrize(
+    ("value", "partition", "holders", "expected"),
+    [
+        (b"v", None, {0, 3}, ((HOME,), False)),
+        (None, None, {0, 3}, ((0, 3), False)),
+        (None, None, set(), ((HOME,), True)),
+        (None, None, AccessDenied("no"), ((HOME,), True)),
+        (None, 0, {0}, ((0,), False)),
+        (None, 0, {0, 3}, ((0,), True)),
+        (None, 0, Unreachable("down"), ((0,), True)),
+    ],
+)
+def test_a_tombstone_reaches_every_partition_with_its_key_or_warns(monkeypatch, value, partition, holders, expected):
+    assert placed(monkeypatch, value, partition, holders) == expected
+
+
+def test_a_tombstone_whose_search_fails_is_not_placed_by_a_guess(monkeypatch):
+    with pytest.raises(Unreachable):
+        placed(monkeypatch, None, None, Unreachable("down"))
+
+
+def test_a_copied_record_gets_the_hash_of_its_source_in_an_empty_topic(monkeypatch):
+    assert placed(monkeypatch, b"v", None, set(), EMPTY) == ((HOME,), False)
