@@ -1,0 +1,66 @@
+"""Where a group with filters stops, and which records make `record consume` partial."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.records.search_terms import Unexamined
+from logctl.admin.records.text import Undecodable
+from logctl.cli.record.decoded import ReportedSelection
+from logctl.client.consuming.consumer import ConsumeOptions, Delivered
+from logctl.common.errors import OperationFailed, PartialFailure
+from logctl.wire.records import Record
+
+
+def keep(record):
+    if record.value == b"?":
+        raise Unexamined("unreadable")
+    return record.value != b"-"
+
+
+def reported(**options):
+    reading = SimpleNamespace(decodes=bool, new_warnings=list, choice=SimpleNamespace(parts=()))
+    quiet = {"searched_parts": (), "binary_warning": "", "prefilter_in": bool}
+    return ReportedSelection(SimpleNamespace(keep=keep, is_plain=bool, reading=reading, **quiet), **options)
+
+
+def consume(values, *, is_last=False, **options):
+    """Read a record per letter; the filter drops '-' and cannot examine '?'. Return the printed letters, the group's
+    position, the offsets that it passed unprinted, and the class of the error."""
+    selection, consumer, error = reported(**options), SimpleNamespace(done={("t", 0): len(values)}), None
+    applied = selection.applied_to(ConsumeOptions(), ["t"])
+    assert (applied.prefilter_in is None) == ("group" in options)
+    records = [Record(offset, 0, None, letter.encode(), ()) for offset, letter in enumerate(values)]
+    event = selection.printable(Delivered("t", 0, list(filter(applied.keep, records))), is_last)
+    try:
+        selection.count_left_out(event, consumer)
+        selection.finish()
+    except (OperationFailed, PartialFailure) as raised:
+        error = type(raised)
+    passed = "".join(one.split("--offsets ")[1].rstrip("`") for one in selection.passed_warnings(ClusterTarget()))
+    return "".join(record.value.decode() for record in event.records), consumer.done["t", 0], passed, error
+
+
+@pytest.mark.parametrize(
+    ("values", "options", "expected"),
+    [
+        ("a-b", {}, ("ab", 3, "", None)),
+        ("a?b", {}, ("ab", 3, "", PartialFailure)),
+        ("-a-b", {"group": "g"}, ("ab", 4, "0:0-3", None)),
+        ("a-?b-?", {"group": "g"}, ("a", 2, "0:1-2", OperationFailed)),
+        ("a-?", {"group": "g"}, ("a", 2, "0:1-2", OperationFailed)),
+        ("a?b", {"group": "g", "skips_unreadable": True}, ("ab", 3, "", PartialFailure)),
+        ("a-?", {"group": "g", "is_last": True}, ("a", 3, "", None)),
+    ],
+)
+def test_a_group_stops_before_a_record_that_the_filters_cannot_examine(values, options, expected):
+    assert consume(values, **options) == expected
+
+
+def test_undecodable_records_make_the_read_partial_also_beyond_the_warnings():
+    selection = reported()
+    records = [Record(offset, 0, None, Undecodable.of(b"x", "no"), ()) for offset in range(25)]
+    assert len(selection.warnings(Delivered("t", 0, records))) == 20
+    with pytest.raises(PartialFailure, match="25 records"):
+        selection.finish()
