@@ -35,8 +35,9 @@ _RETRY_S: Final = 0.5
 _STOP_S: Final = 40.0
 """For the steps that are running."""
 _SWEEP_S: Final = 3600.0
-_INHERITANCE_SWEEP_S: Final = 10.0
 """Between searches for changelogs that are left over, while no definition changes."""
+_INHERITANCE_SWEEP_S: Final = 10.0
+"""The same while a restarted query still needs the changelog of its predecessor."""
 _RIGHTS: Final = {
     "TOPIC_AUTHORIZATION_FAILED": f"Read and DescribeConfigs on the topics {DEFINITIONS_TOPIC} and {STATUS_TOPIC}, "
     f"Write on {STATUS_TOPIC}, and Create until both topics exist",
