@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from support.fakes.fixed_readings import id_text
+from support.fakes.fixed_results import id_text
 
 from logctl.services.mirror.model.control import MirrorPhase
 from logctl.services.mirror.model.local_copies import LocalCopies, TopicCopy

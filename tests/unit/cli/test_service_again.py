@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 import typer
-from support.fakes.fixed_readings import answer
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.cli.service import again, background, run_command
@@ -58,7 +58,7 @@ def site(monkeypatch, tmp_path):
         site.runs.append((command[command.index("logctl") + 1 :], env))
         return SimpleNamespace(returncode=site.code)
 
-    answer(monkeypatch, services, services_home=tmp_path)
+    fix_results(monkeypatch, services, services_home=tmp_path)
     monkeypatch.setattr(services, "find_service", lambda _: site.service)
     monkeypatch.setattr(again, "subprocess", SimpleNamespace(run=run))
     (tmp_path / "m").mkdir()

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, fixed_session
+from support.fakes.fixed_results import fix_results, fixed_session
 
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.services.backup.admin import create, source
@@ -19,13 +19,13 @@ def run(monkeypatch):
     """A run that saves the topic orders with the group 'seen'."""
     seen = SimpleNamespace(names=["orders"], warnings=[], unfinished=[], lacks_groups=False, lacks_registry=False)
     seen.topics = {"orders": {"id": "id", "groups": {"seen": "new"}}}
-    answer(monkeypatch, create, open_backups=None, BackupSource=seen)
+    fix_results(monkeypatch, create, open_backups=None, BackupSource=seen)
     return create.PointRun(fixed_session(), {"store": None, "topics": []})
 
 
 @pytest.mark.parametrize(("lacks_groups", "kept"), [(False, ["hidden"]), (True, ["hidden", "deleted"])])
 def test_a_group_keeps_its_earlier_offsets_unless_it_is_known_to_be_deleted(monkeypatch, run, lacks_groups, kept):
-    answer(monkeypatch, create, may_describe={"hidden": False, "deleted": True})
+    fix_results(monkeypatch, create, may_describe={"hidden": False, "deleted": True})
     run._earlier = {"orders": ("p1", {"groups": dict.fromkeys(("seen", "hidden", "deleted"), "old")})}
     run.source.lacks_groups = lacks_groups
     run._keep_unread_groups()
@@ -49,7 +49,7 @@ def test_an_unknown_registry_is_a_gap_only_where_one_was_used(run, lacks_registr
 
 
 def test_a_hidden_topic_is_not_reported_as_deleted(monkeypatch, run):
-    answer(monkeypatch, create, observe_topics=SimpleNamespace(failures={"secret": None}, topics={}))
+    fix_results(monkeypatch, create, observe_topics=SimpleNamespace(failures={"secret": None}, topics={}))
     run._points = [point("orders", "secret", "gone")]
     run._warn_of_lost_topics(run._hidden_topics())
     assert [warning.split()[1] for warning in run.source.warnings] == ["gone"]
@@ -67,7 +67,7 @@ def source_with(groups, names_all_topics=False):
     [([], False, True, []), (["x"], False, True, ["topics"]), (["x"], True, True, []), ([], False, False, ["groups"])],
 )
 def test_a_point_says_what_may_be_hidden_from_its_user(monkeypatch, denied, are_named, sees_groups, left_out):
-    answer(monkeypatch, source, denied_topics=denied, may_describe={source.PROBE: sees_groups})
+    fix_results(monkeypatch, source, denied_topics=denied, may_describe={source.PROBE: sees_groups})
     found = source_with({}, are_named)
     found.note_hidden()
     assert [word for text in found.left_out for word in ("topics", "groups") if word in text] == left_out
@@ -76,6 +76,6 @@ def test_a_point_says_what_may_be_hidden_from_its_user(monkeypatch, denied, are_
 def test_a_group_has_moved_only_if_it_has_another_offset_in_the_saved_topic(monkeypatch):
     present = {"moved": ("orders", 6), "rewound": ("orders", 4), "resting": ("orders", 5), "elsewhere": ("other", 6)}
     offsets = {group: {(topic, 0): OffsetAndMetadata(offset, "")} for group, (topic, offset) in present.items()}
-    answer(monkeypatch, source, fetch_offsets=offsets)
+    fix_results(monkeypatch, source, fetch_offsets=offsets)
     saved = {group: {"type": "classic", "offsets": [(0, 5, "")]} for group in present}
     assert source_with(saved).moved_groups("orders") == ["moved", "rewound"]

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, commands_in, fixed_session, id_text, listed_topic
+from support.fakes.fixed_results import commands_in, fix_results, fixed_session, id_text, listed_topic
 from support.fakes.sql_queries import definitions_of, query, restarts_in
 
 from logctl.admin.changes.operation import Plan, ReadyPlan
@@ -57,10 +57,10 @@ def topic_plans(monkeypatch):
 
     def planned(bases, volumes):
         groups = [[SimpleNamespace(broker=broker, usable_bytes=free) for broker, free in one] for one in volumes]
-        answer(monkeypatch, restore_room, reported_log_dirs=[], by_file_system=groups)
+        fix_results(monkeypatch, restore_room, reported_log_dirs=[], by_file_system=groups)
         planner = SimpleNamespace(saved={"service": None}, needed_bytes=50, plan=lambda *_: Plan(""))
-        answer(monkeypatch, restore, TopicPlanner=planner)
-        answer(monkeypatch, restore.RestoreRequest, _digest="")
+        fix_results(monkeypatch, restore, TopicPlanner=planner)
+        fix_results(monkeypatch, restore.RestoreRequest, _digest="")
         request = restore.RestoreRequest(StoreOptions("s3://o"), *[()] * 10)
         sources = [{"topic": name, "base": base} for name, base in bases.items()]
         return request._topic_plans(fixed_session(brokers={1: None, 2: None}), None, sources, [])[0]
@@ -94,7 +94,7 @@ def test_a_changelog_is_restored_after_the_definitions(topic_plans):
 
 def test_a_restore_needs_the_write_right_unless_it_previews_or_continues(monkeypatch):
     def check(operations, *, is_read_only=False, is_unfinished=False):
-        answer(monkeypatch, restore_topic, topic_operations={"orders": operations}, is_unfinished=is_unfinished)
+        fix_results(monkeypatch, restore_topic, topic_operations={"orders": operations}, is_unfinished=is_unfinished)
         session = fixed_session(is_read_only=is_read_only, client=SimpleNamespace(principal="User:ann"))
         planner = SimpleNamespace(_session=session, _name="orders", _existing=listed_topic("orders"), _ledger=None)
         restore_topic.TopicPlanner._check_write_right(planner)
@@ -109,7 +109,7 @@ def test_a_restore_needs_the_write_right_unless_it_previews_or_continues(monkeyp
 
 def test_a_querys_checkpoint_is_restored_where_other_commit_metadata_is_dropped(monkeypatch):
     committed = {}
-    answer(monkeypatch, restore_groups, keep_going=None, _refusals=[])
+    fix_results(monkeypatch, restore_groups, keep_going=None, _refusals=[])
     monkeypatch.setattr(restore_groups, "_commit", lambda _, __, wanted, ___: committed.update(wanted) or {})
     saved = {name: {"type": "classic", "offsets": [(0, 5, "text")]} for name in (TOTALS.group_id, "app")}
     partition = SimpleNamespace(keeps_distances=lambda _: False, new_offset=lambda _: 3)
@@ -186,8 +186,8 @@ def test_a_query_on_a_restored_topic_is_advised_a_start_that_doubles_nothing(
     monkeypatch, reader, sales, sets_offsets, filled, start
 ):
     existing = {name: listed_topic(name) for name in filled}
-    answer(monkeypatch, application_warnings, read_definitions=definitions_of(reader), topics_of=(existing, {}))
-    answer(monkeypatch, application_warnings, record_ranges=[(0, 1)], input_histories={})
+    fix_results(monkeypatch, application_warnings, read_definitions=definitions_of(reader), topics_of=(existing, {}))
+    fix_results(monkeypatch, application_warnings, record_ranges=[(0, 1)], input_histories={})
     topics, groups = {"sales": saved_topic(reader, **sales)}, {"sales": [reader.group_id] * sets_offsets}
     [warning] = application_warnings._query_warnings(fixed_session(), None, topics, groups)
     assert set(restarts_in(warning)) == {(reader.id, start), (reader.id, "earliest")}

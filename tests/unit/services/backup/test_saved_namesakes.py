@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, commands_in, fixed_session, id_text, listed_topic
+from support.fakes.fixed_results import commands_in, fix_results, fixed_session, id_text, listed_topic
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
@@ -61,7 +61,7 @@ def session(monkeypatch):
 def test_a_deleted_namesake_is_offered_until_it_was_restored(
     monkeypatch, session, existing_id, first_ms, declared, points
 ):
-    answer(monkeypatch, lost_namesakes, _first_records=[record_at(first_ms)])
+    fix_results(monkeypatch, lost_namesakes, _first_records=[record_at(first_ms)])
     store, existing = store_of({"retention.ms": "5"}, {}), existing_id and listed_topic("orders", existing_id)
     lost = lost_namesakes.missing_namesakes(session, store, store.points().points, "orders", existing, declared)
     assert [topic.point_id for topic in lost] == points
@@ -72,7 +72,7 @@ def test_a_deleted_namesake_is_offered_until_it_was_restored(
     [("topic.create", "here", ["p2"]), ("topic.create", "other", []), ("topic.alter", "here", [])],
 )
 def test_creating_a_topic_warns_of_this_clusters_saved_namesake(monkeypatch, session, action, cluster_id, points):
-    answer(monkeypatch, saved_namesakes, open_backups=store_of({}, {}, cluster_id=cluster_id))
+    fix_results(monkeypatch, saved_namesakes, open_backups=store_of({}, {}, cluster_id=cluster_id))
     found = saved_namesakes.saved_namesakes(Plan("", steps=(Step(action, "", {"name": "orders"}),)), session)
     assert [entry.fields["point"] for entry in found] == points
 
@@ -90,7 +90,7 @@ def test_a_deletion_without_a_point_is_offered_the_last_point_of_the_same_topic(
 ):
     store = store_of({}, {}, {})
     store.points().points[1]["topics"]["orders"] = id_text(1)
-    answer(monkeypatch, deletions, open_backups=store)
+    fix_results(monkeypatch, deletions, open_backups=store)
     monkeypatch.setattr(successors, "undo_source", lambda _, __, point, ___: {"base": point["id"]})
     step = Step("topic.delete", "", {"name": "orders", "id": topic_id})
     assert commands_in(deletions.saved_hint([step], ClusterTarget(), own_store)) == [command]
@@ -101,7 +101,7 @@ def test_a_deletion_without_a_point_is_offered_the_last_point_of_the_same_topic(
     [("orders", ["p0"], [["p1", "p2", "p0"]]), ("other", ["p0"], [["p0"]]), ("other", [], [])],
 )
 def test_an_erasure_names_each_point_that_may_hold_the_key(monkeypatch, session, topic, damaged, points):
-    answer(monkeypatch, erased_keys, open_backups=store_of({}, {}, damaged=damaged))
+    fix_results(monkeypatch, erased_keys, open_backups=store_of({}, {}, damaged=damaged))
     found = erased_keys.backups_of_erased_key(Plan("", steps=(Step("", "", {"topic": topic}),)), session)
     assert [entry.fields["points"] for entry in found] == points
 
@@ -110,7 +110,7 @@ def test_an_erasure_names_each_point_that_may_hold_the_key(monkeypatch, session,
 def test_new_points_are_made_before_the_points_with_an_erased_key_are_pruned(monkeypatch, session, has_other_topics):
     store = store_of({})
     store.points().points[0]["topics"].update({"other": "id"} if has_other_topics else {})
-    answer(monkeypatch, erased_keys, open_backups=store)
+    fix_results(monkeypatch, erased_keys, open_backups=store)
     [found] = erased_keys.backups_of_erased_key(Plan("", steps=(Step("", "", {"topic": "orders"}),)), session)
     first, last = commands_in(found.advice)
     assert ("--full" in first, last.startswith("backup prune")) == (True, True)

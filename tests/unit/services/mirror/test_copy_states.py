@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, fixed_session, listed_topic
+from support.fakes.fixed_results import Raised, fix_results, fixed_session, listed_topic
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.client.deadline import Deadline, now_ms
@@ -55,7 +55,9 @@ def test_resume_warns_only_if_it_keeps_further_records(resumed, count):
 
 @pytest.mark.parametrize(("state", "count"), [("died", 1), ("running", 2)])
 def test_an_instance_that_has_died_here_does_not_count_as_running(monkeypatch, tmp_path, state, count):
-    answer(monkeypatch, partition_progress, all_services=[LocalService("m", "mirror", state)], service_folder=tmp_path)
+    fix_results(
+        monkeypatch, partition_progress, all_services=[LocalService("m", "mirror", state)], service_folder=tmp_path
+    )
     instances = {name: SimpleNamespace(instance=name, is_running=bool) for name in (instance_id(tmp_path), "remote")}
     assert len(partition_progress.running_statuses(SimpleNamespace(instances=instances))) == count
 
@@ -68,8 +70,8 @@ def control(failed_over_ms=None, *, target_id=ORDERS.topic_id, records=(), defin
 @pytest.fixture
 def copies_of(monkeypatch):
     def read(state):
-        answer(monkeypatch, local_copies, read_control=state, decode_positions=[])
-        answer(monkeypatch, local_copies, NewestValues=SimpleNamespace(catch_up=lambda *_: None))
+        fix_results(monkeypatch, local_copies, read_control=state, decode_positions=[])
+        fix_results(monkeypatch, local_copies, NewestValues=SimpleNamespace(catch_up=lambda *_: None))
         monkeypatch.setattr(local_copies, "stored_topics", lambda found: found.topics)
         cluster = fixed_session(ORDERS, listed_topic(control_topic("dr"))).cluster
         return local_copies.local_copies(cluster, ["orders"], Deadline(60))
@@ -91,7 +93,7 @@ def test_a_failover_is_under_way_until_it_is_complete_or_abandoned(copies_of, ag
     [
         control(target_id=b"earlier"),
         control(definition=MIRROR._replace(excluded_topics=("orders",))),
-        AccessDenied("no"),
+        Raised(AccessDenied("no")),
     ],
 )
 def test_a_topic_that_was_created_again_or_excluded_is_no_copy(copies_of, state):
@@ -102,7 +104,7 @@ def test_a_topic_that_was_created_again_or_excluded_is_no_copy(copies_of, state)
 def test_earlier_mirrors_of_the_same_copy_are_listed_newest_first(monkeypatch, failed_over_ms, names):
     others = {"first": control(10), "third": control(30), "second": control(20), "running": control()}
     others["of a deleted copy"] = control(15, target_id=b"earlier")
-    answer(
+    fix_results(
         monkeypatch, other_mirrors, _other_mirrors=[(MIRROR._replace(name=name), one) for name, one in others.items()]
     )
     monkeypatch.setattr(other_mirrors, "stored_topics", lambda found: found.topics)
@@ -116,7 +118,7 @@ def test_earlier_mirrors_of_the_same_copy_are_listed_newest_first(monkeypatch, f
 def test_a_failback_gives_no_offset_that_would_skip_the_wanted_record(
     monkeypatch, reverses, generation, has_dropped, offset
 ):
-    answer(monkeypatch, translate, earlier_mirrors={})
+    fix_results(monkeypatch, translate, earlier_mirrors={})
     translator = SimpleNamespace(
         translate=lambda *_: Translation(40, Accuracy.BEFORE_MAP),
         generation=lambda _: generation,
@@ -137,7 +139,7 @@ def test_a_failback_gives_no_offset_that_would_skip_the_wanted_record(
     ],
 )
 def test_an_erasure_in_a_copy_names_the_mirror(monkeypatch, title, topic, failed_over_ms, kinds):
-    answer(monkeypatch, erased_keys, read_control=control(failed_over_ms), stored_topics=["orders"])
+    fix_results(monkeypatch, erased_keys, read_control=control(failed_over_ms), stored_topics=["orders"])
     plan, session = (
         Plan(title, steps=(Step("", "", {"topic": topic}),)),
         fixed_session(listed_topic(control_topic("dr"))),
@@ -150,15 +152,15 @@ def test_an_erasure_in_a_copy_names_the_mirror(monkeypatch, title, topic, failed
     [
         ("_schemas", {("_schemas", 0): Range(0, 2)}, [True, False]),
         ("_schemas", {("_schemas", 0): Range(0, 1)}, [False, False]),
-        ("_schemas", Unreachable("away"), [False, False]),
+        ("_schemas", Raised(Unreachable("away")), [False, False]),
         ("connect-configs", {}, [False, False]),
     ],
 )
 def test_a_new_schema_makes_one_round_urgent(monkeypatch, topic, later, changes):
     watch = registry_watch.RegistryWatch(fixed_session(listed_topic(topic)).cluster)
-    answer(monkeypatch, registry_watch, ranges={(topic, 0): Range(0, 1)})
+    fix_results(monkeypatch, registry_watch, ranges={(topic, 0): Range(0, 1)})
     watch.watch()
-    answer(monkeypatch, registry_watch, ranges=later or {(topic, 0): Range(0, 2)})
+    fix_results(monkeypatch, registry_watch, ranges=later or {(topic, 0): Range(0, 2)})
     assert [watch.has_changed(), watch.has_changed()] == changes
 
 
@@ -176,8 +178,8 @@ def test_an_urgent_round_does_not_wait_for_the_interval():
 def copier_with(monkeypatch, position, checked):
     """Return a copier and its partition. `checked`: the stop that a check of the target finds now."""
     part = CopiedPartition(PLACE, MirroredTopic("orders", "orders", b"s", b"t", 1, 1000), position, None)
-    answer(monkeypatch, copier, check_targets=({part: checked}, None))
-    answer(monkeypatch, copier.Copier, _release=None)
+    fix_results(monkeypatch, copier, check_targets=({part: checked}, None))
+    fix_results(monkeypatch, copier.Copier, _release=None)
     found = object.__new__(copier.Copier)
     vars(found).update(_target=None, _write_problems={}, _changed=set(), _began_s=None)
     found._transaction, found._reader = SimpleNamespace(deadline=lambda: None), SimpleNamespace(assign=lambda _: None)

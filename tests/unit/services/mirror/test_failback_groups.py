@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, fixed_session
+from support.fakes.fixed_results import fix_results, fixed_session
 
 from logctl.admin.changes.operation import Plan
 from logctl.client.admin.offsets import OffsetAndMetadata
@@ -97,7 +97,7 @@ def moving(present, to, **fields):
 )
 def test_a_failover_counts_the_kept_records_that_a_group_passes_or_repeats(monkeypatch, group, site, expected):
     site = {"written": (), "first": 0, "sampled": ["record"], "copied": ["orders"], "failures": []} | site
-    answer(
+    fix_results(
         monkeypatch,
         kept_records,
         failovers_in=[(None, BACK, site["copied"])],

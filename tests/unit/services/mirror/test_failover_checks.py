@@ -5,7 +5,7 @@ from collections import namedtuple
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, commands_in, fixed_session
+from support.fakes.fixed_results import commands_in, fix_results, fixed_session
 
 from logctl.admin.changes.consequence import Severity
 from logctl.admin.changes.operation import Plan, Step
@@ -52,7 +52,7 @@ def test_a_mirror_needs_no_name_only_if_all_others_are_known_to_have_failed_over
         return SimpleNamespace(records=[COMPLETE_KEY] if state == "complete" else [])
 
     monkeypatch.setattr(finding, "read_control", read_control)
-    answer(monkeypatch, finding, names_of_mirrors=["0", "1"])
+    fix_results(monkeypatch, finding, names_of_mirrors=["0", "1"])
     if chosen is None:
         with pytest.raises(UsageError):
             finding.mirror_name(fixed_session(), None)
@@ -63,8 +63,8 @@ def test_a_mirror_needs_no_name_only_if_all_others_are_known_to_have_failed_over
 @pytest.mark.parametrize(("is_lost", "source"), [(True, None), (False, "source")])
 def test_a_failover_carries_the_topics_that_are_still_selected(monkeypatch, is_lost, source):
     definition = MIRROR._replace(excluded_topics=("logs",))
-    answer(monkeypatch, service_effects, read_mirror=("dr", definition, None), stored_topics=["orders", "logs"])
-    answer(monkeypatch, service_effects, kept_source=SimpleNamespace(cluster="source"))
+    fix_results(monkeypatch, service_effects, read_mirror=("dr", definition, None), stored_topics=["orders", "logs"])
+    fix_results(monkeypatch, service_effects, kept_source=SimpleNamespace(cluster="source"))
     arguments = {"mirror": "dr", "source": None, "source_lost": is_lost}
     plan = Plan("", steps=tuple(Step(action, "", arguments) for action in ("mirror.stop", "mirror.move_groups")))
     assert list(service_effects.failovers_in(plan, fixed_session())) == [(source, definition, {"orders"})]
@@ -96,7 +96,7 @@ def test_access_that_no_failover_carries_counts_as_left_behind():
 def test_a_missing_schema_is_lag_only_while_the_mirror_will_copy_it(
     monkeypatch, failed_over_ms, is_denied, unrelated, stays
 ):
-    answer(monkeypatch, account_schemas, has_denied_extras=is_denied)
+    fix_results(monkeypatch, account_schemas, has_denied_extras=is_denied)
     plan = SimpleNamespace(missing=[SimpleNamespace(subject="s")], unrelated=unrelated)
     assert (
         account_schemas._stays_missing(plan, SimpleNamespace(phase=MirrorPhase(failed_over_ms), instances={})) == stays
@@ -117,7 +117,7 @@ def schema_warnings(monkeypatch):
         reading.registry, session.registry = (url and SimpleNamespace(urls=[url]) for url in urls)
         unresolved = record_schemas.UnresolvedIds(dict.fromkeys(missing, "subject"), set(different))
         monkeypatch.setattr(record_schemas, "find_service", lambda side, _: side.registry)
-        answer(
+        fix_results(
             monkeypatch,
             record_schemas,
             read_positions={},
@@ -171,7 +171,7 @@ def copy_consequences(monkeypatch):
             return dict.fromkeys(names, TopicSettings(values if cluster is source else on_target or {}, {}))
 
         monkeypatch.setattr(copy_effects, "topic_settings", topic_settings)
-        answer(
+        fix_results(
             monkeypatch,
             copy_effects,
             failovers_in=[(source, MIRROR, {"orders"})],
@@ -254,8 +254,8 @@ def test_each_connector_is_named_with_what_it_lacks_on_the_target(
         f"{role}s": SimpleNamespace(format=SimpleNamespace(role=role), is_certain=True) for role in ("config", "offset")
     }
     values = {key: json.dumps(value).encode() for key, value in STORED.items()}
-    answer(monkeypatch, connector_effects, recognise_topics=roles, registry_urls=["new"], repeat_consequences=[])
-    answer(monkeypatch, connector_effects, NewestValues=SimpleNamespace(values=values, catch_up=lambda *_: None))
+    fix_results(monkeypatch, connector_effects, recognise_topics=roles, registry_urls=["new"], repeat_consequences=[])
+    fix_results(monkeypatch, connector_effects, NewestValues=SimpleNamespace(values=values, catch_up=lambda *_: None))
     source = None if source_is_lost else fixed_session().cluster
     found = connector_effects.connector_consequences(fixed_session(), source, mirror, ["orders", *copied.split()])
     assert {entry.kind: entry.fields["connectors"] for entry in found} == expected

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, commands_in, fixed_session, listed_topic
+from support.fakes.fixed_results import Raised, commands_in, fix_results, fixed_session, listed_topic
 from support.fakes.sql_queries import definitions_of, query
 
 from logctl.admin.changes.operation import Plan
@@ -66,11 +66,11 @@ def test_a_result_loses_no_column_while_its_query_runs():
     ],
 )
 def test_a_query_that_would_double_results_needs_a_confirmation(monkeypatch, new, filled, earlier, asks):
-    answer(monkeypatch, create, read_definitions=definitions_of(), type_lookup=None, SampleChecks=None)
-    answer(monkeypatch, create, refuse_author_without_rights=None, grant_plan=Plan(""))
-    answer(monkeypatch, create._DefinitionDraft, _settings_of={})
-    answer(monkeypatch, create.Replacements, edit_plans=[])
-    answer(monkeypatch, new_queries, service_warnings=[])
+    fix_results(monkeypatch, create, read_definitions=definitions_of(), type_lookup=None, SampleChecks=None)
+    fix_results(monkeypatch, create, refuse_author_without_rights=None, grant_plan=Plan(""))
+    fix_results(monkeypatch, create._DefinitionDraft, _settings_of={})
+    fix_results(monkeypatch, create.Replacements, edit_plans=[])
+    fix_results(monkeypatch, new_queries, service_warnings=[])
     monkeypatch.setattr(new_queries, "find_topic", lambda _, name: listed_topic(name))
     monkeypatch.setattr(new_queries, "record_ranges", lambda _, topic: [(0 if topic.name in filled.split() else 5, 5)])
     draft = create._DefinitionDraft(fixed_session())
@@ -83,8 +83,8 @@ def test_a_query_that_would_double_results_needs_a_confirmation(monkeypatch, new
 def check_subjects(monkeypatch):
     def checked(objections, *, engine="logctl", latest="a type", has_new_topic=False):
         registry = SimpleNamespace(objections=None)
-        answer(monkeypatch, registry, objections=objections)
-        answer(monkeypatch, schema_checks, registry_schemas=registry)
+        fix_results(monkeypatch, registry, objections=objections)
+        fix_results(monkeypatch, schema_checks, registry_schemas=registry)
         new = reader(SALES)._replace(sink=BILLED._replace(value_format="AVRO"), engine=engine)
         return schema_checks.check_existing_subjects(None, new, lambda _: latest, has_new_topic=has_new_topic)
 
@@ -99,5 +99,5 @@ def test_a_subject_that_would_refuse_the_results_refuses_the_query(check_subject
 
 
 def test_a_subject_that_is_compatible_absent_or_unreadable_refuses_no_query(check_subjects):
-    assert check_subjects([]) == check_subjects(["no"], latest=None) == check_subjects(AccessDenied("no")) == []
+    assert check_subjects([]) == check_subjects(["no"], latest=None) == check_subjects(Raised(AccessDenied("no"))) == []
     assert len(check_subjects(["no"], engine="flink")) == 1

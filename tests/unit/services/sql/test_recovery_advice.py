@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, commands_in, fixed_session, id_text, listed_topic
+from support.fakes.fixed_results import Raised, commands_in, fix_results, fixed_session, id_text, listed_topic
 from support.fakes.sql_queries import definitions_of, mirror_of, query, restarts_in
 
 from logctl.admin.changes.operation import Plan, Step
@@ -102,10 +102,12 @@ def preview(monkeypatch):
             lambda cluster, _: on_target if cluster is session.cluster else definitions_of(*queries),
         )
         positions = {entry.id: [SimpleNamespace(topic="sales", partition=0, offset=offset)] for entry in own}
-        answer(monkeypatch, failover_effects, failovers_in=[(None if is_lost else object(), mirror, copied)])
-        answer(monkeypatch, failover_effects, has_saved_state=has_state, input_histories={}, query_positions=positions)
-        answer(monkeypatch, failover_effects, local_copies=[mirror_of(" ".join(copied))])
-        answer(monkeypatch, mirror_advice, input_histories={})
+        fix_results(monkeypatch, failover_effects, failovers_in=[(None if is_lost else object(), mirror, copied)])
+        fix_results(
+            monkeypatch, failover_effects, has_saved_state=has_state, input_histories={}, query_positions=positions
+        )
+        fix_results(monkeypatch, failover_effects, local_copies=[mirror_of(" ".join(copied))])
+        fix_results(monkeypatch, mirror_advice, input_histories={})
         return {entry.kind: entry for entry in failover_effects.failover_consequences(Plan(""), session)}
 
     return consequences
@@ -173,14 +175,14 @@ COMPETITOR = mirror_of("sales billed", source_id=3)
         pytest.param("waiting", waiting_problem(COPY, COMPETITOR), 1, [COMPETITOR], "dr", [], id="results are copied"),
         pytest.param("unassigned", None, 1, [COMPETITOR], "dr", [], id="without a service"),
         pytest.param("failed", "another cause", 1, [COMPETITOR], None, [], id="another failure is not excused"),
-        pytest.param("failed", None, 2, OperationFailed("unreadable"), None, [], id="unreadable mirrors"),
+        pytest.param("failed", None, 2, Raised(OperationFailed("unreadable")), None, [], id="unreadable mirrors"),
     ],
 )
 def test_only_a_query_that_a_mirror_holds_up_awaits_the_failover(
     monkeypatch, state, problem, topic_id, mirrors, awaited, restarts
 ):
-    answer(monkeypatch, mirror_advice, local_copies=mirrors, read_definitions=definitions_of(COPY))
-    answer(monkeypatch, mirror_advice, has_saved_state=False, input_histories={})
+    fix_results(monkeypatch, mirror_advice, local_copies=mirrors, read_definitions=definitions_of(COPY))
+    fix_results(monkeypatch, mirror_advice, has_saved_state=False, input_histories={})
     before = {COPY.id: reads.QueryCondition(state, problem)}
     [after] = (
         before | reads._mirror_conditions(fixed_session(listed_topic("sales", topic_id)), [COPY], before)
@@ -206,19 +208,19 @@ def plan_with(**arguments):
 
 @pytest.mark.parametrize(("topics", "ids"), [(["sales", "unread"], [[COPY.id]]), (["SHOPS"], []), ([], [[COPY.id]])])
 def test_only_the_readers_of_a_stream_count_repeated_records_twice(monkeypatch, topics, ids):
-    answer(monkeypatch, repeated_input, read_definitions=CHAIN)
+    fix_results(monkeypatch, repeated_input, read_definitions=CHAIN)
     found = repeated_input.repeat_consequences(plan_with(name="in", topics=topics), fixed_session())
     assert [entry.fields["queries"] for entry in found] == ids
 
 
 def test_the_repeated_input_is_trimmed_with_the_results_and_no_unread_topic_is(monkeypatch):
-    answer(monkeypatch, repeated_input, read_definitions=CHAIN)
+    fix_results(monkeypatch, repeated_input, read_definitions=CHAIN)
     [found] = repeated_input.repeat_consequences(plan_with(name="in", topics=["sales", "unread"]), fixed_session())
     trims = [command.split()[2] for command in commands_in(found.advice) if command.startswith("topic trim")]
     assert trims == ["sales", "billed", "mailed"]
 
 
 def test_an_erased_value_is_followed_through_the_results_of_queries(monkeypatch):
-    answer(monkeypatch, erased_keys, read_definitions=CHAIN)
+    fix_results(monkeypatch, erased_keys, read_definitions=CHAIN)
     found = erased_keys.queries_of_erased_key(plan_with(topic="sales"), fixed_session())
     assert [entry.fields["topic"] for entry in found] == ["billed", "mailed"]

@@ -4,7 +4,7 @@ from functools import reduce
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer, fixed_session, id_text, listed_topic
+from support.fakes.fixed_results import fix_results, fixed_session, id_text, listed_topic
 from support.fakes.sql_queries import definitions_of, mirror_of, query
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
 from support.generators.sql_oracle import OracleEvent
@@ -41,16 +41,18 @@ def restart(monkeypatch):
         topics = {name: listed_topic(name, 2 if name in replaced else 1) for _, name in old.topic_rights}
         offsets = {} if committed is None else {(name, 0): committed for name in old.input_topics}
         monkeypatch.setattr(new_queries, "existing_topic", lambda _, name: topics[name])
-        answer(monkeypatch, new_queries, ranges={(name, 0): Range(2, 10) for name in topics}, record_ranges=[(2, 10)])
-        answer(monkeypatch, new_queries, refuse_copy_under_masks=None, service_warnings=[])
-        answer(monkeypatch, new_queries, has_earlier_reporter=is_service_old)
-        answer(monkeypatch, control, read_definitions=definitions_of(old), read_statuses={}, grant_plan=Plan(""))
-        answer(monkeypatch, control, refuse_author_without_rights=None, kept_sink_partitions=(1, []))
-        answer(monkeypatch, control, committed_offsets={old.id: offsets}, checkpoint_text=checkpoint)
-        answer(monkeypatch, control, input_histories={"sales": InputHistory("delete", (2,), id_text(1))})
-        answer(monkeypatch, mirror_advice, local_copies=list(mirrors), read_definitions=definitions_of(old))
-        answer(monkeypatch, mirror_advice, has_saved_state=True, input_histories={})
-        answer(monkeypatch, state_transfer, _has_topic=True)
+        fix_results(
+            monkeypatch, new_queries, ranges={(name, 0): Range(2, 10) for name in topics}, record_ranges=[(2, 10)]
+        )
+        fix_results(monkeypatch, new_queries, refuse_copy_under_masks=None, service_warnings=[])
+        fix_results(monkeypatch, new_queries, has_earlier_reporter=is_service_old)
+        fix_results(monkeypatch, control, read_definitions=definitions_of(old), read_statuses={}, grant_plan=Plan(""))
+        fix_results(monkeypatch, control, refuse_author_without_rights=None, kept_sink_partitions=(1, []))
+        fix_results(monkeypatch, control, committed_offsets={old.id: offsets}, checkpoint_text=checkpoint)
+        fix_results(monkeypatch, control, input_histories={"sales": InputHistory("delete", (2,), id_text(1))})
+        fix_results(monkeypatch, mirror_advice, local_copies=list(mirrors), read_definitions=definitions_of(old))
+        fix_results(monkeypatch, mirror_advice, has_saved_state=True, input_histories={})
+        fix_results(monkeypatch, state_transfer, _has_topic=True)
         plan = control.RestartQuery(old.id, start).resolve(fixed_session(*topics.values())).planned
         return plan, query_from(plan.steps[-1].arguments["new_queries"][0])
 
@@ -133,7 +135,7 @@ def test_a_restart_from_the_beginning_warns_of_expired_input(restart):
 
 def test_the_present_service_reports_that_it_can_inherit_a_state(monkeypatch):
     def is_earlier(value):
-        answer(monkeypatch, store, committed_records=[SimpleNamespace(value=value)])
+        fix_results(monkeypatch, store, committed_records=[SimpleNamespace(value=value)])
         return store.has_earlier_reporter(None, Deadline(1), INHERITS_STATE)
 
     _, value = status_record(QueryStatus("Q", "running", "instance", 0))
@@ -165,7 +167,7 @@ def test_a_definition_without_an_inherited_state_is_stored_as_by_earlier_release
 )
 def test_the_transfer_fails_unless_this_cluster_ends_up_with_the_state(monkeypatch, here, there, mirror, is_usable):
     records = list(here)
-    answer(monkeypatch, state_transfer, _records=records, _source=None)
+    fix_results(monkeypatch, state_transfer, _records=records, _source=None)
     monkeypatch.setattr(state_transfer, "_copy", lambda *_: records.extend(there))
     arguments = {"successor": query_document(HEIR), "from_mirror": mirror}
     assert (state_transfer.transfer_state(fixed_session(), arguments, True), records) == ({}, here)
@@ -179,7 +181,7 @@ def test_the_transfer_fails_unless_this_cluster_ends_up_with_the_state(monkeypat
 def test_a_changelog_that_is_out_of_reach_refuses_the_plan(monkeypatch):
     def plan(here, there, mirror):
         session, source = (fixed_session(SimpleNamespace(name="", topic_id=b"", error_code=n)) for n in (here, there))
-        answer(monkeypatch, state_transfer, _source=source.cluster)
+        fix_results(monkeypatch, state_transfer, _source=source.cluster)
         return state_transfer.transfer_plan(session, HEIR, mirror)
 
     absent = errors.UNKNOWN_TOPIC_OR_PARTITION
@@ -193,7 +195,7 @@ def test_a_changelog_that_is_out_of_reach_refuses_the_plan(monkeypatch):
 
 
 def test_the_service_reads_an_inherited_changelog_from_its_beginning_whatever_its_id(monkeypatch, tmp_path):
-    answer(monkeypatch, ChangelogTopic, _current_id="copy", offsets=Range(0, 2))
+    fix_results(monkeypatch, ChangelogTopic, _current_id="copy", offsets=Range(0, 2))
     monkeypatch.setattr(ChangelogTopic, "_records", lambda _, first, end: (entry for entry in ENTRIES[first:end]))
     topic, file = ChangelogTopic(None, HEIR, Deadline(60), "OLD"), tmp_path / "state"
     assert topic.name == HEIR.inherited.changelog_topic
@@ -206,8 +208,8 @@ def test_the_service_reads_an_inherited_changelog_from_its_beginning_whatever_it
 @pytest.mark.parametrize(("is_saved", "deleted"), [(None, {"ENDED"}), (False, {"ENDED"}), (True, {"ENDED", "OLD"})])
 def test_an_inherited_changelog_stays_until_the_heir_has_saved_its_state(monkeypatch, is_saved, deleted):
     topics, defined = {"OLD", "ENDED", HEIR.id}, SimpleNamespace(queries={HEIR.id: HEIR}, unreadable={})
-    answer(monkeypatch, supervisor, changelog_query_ids=set(topics))
-    answer(monkeypatch, supervisor.QuerySupervisor, _deadline=Deadline(60))
+    fix_results(monkeypatch, supervisor, changelog_query_ids=set(topics))
+    fix_results(monkeypatch, supervisor.QuerySupervisor, _deadline=Deadline(60))
     monkeypatch.setattr(supervisor, "delete_changelogs", lambda _, ids, __: topics.difference_update(ids) or [])
     service = object.__new__(supervisor.QuerySupervisor)
     service._cluster, service._definitions = None, SimpleNamespace(is_current=lambda *_: True, defined=defined)
@@ -219,9 +221,9 @@ def test_an_inherited_changelog_stays_until_the_heir_has_saved_its_state(monkeyp
 
 
 def test_a_partition_without_a_commit_in_a_restored_topic_is_read_from_its_beginning(monkeypatch):
-    answer(monkeypatch, control, committed_offsets={COPY.id: {("sales", 0): 7}})
-    answer(monkeypatch, new_queries, record_ranges=[(0, 10), (0, 10)])
-    answer(monkeypatch, mirror_advice, local_copies=[])
+    fix_results(monkeypatch, control, committed_offsets={COPY.id: {("sales", 0): 7}})
+    fix_results(monkeypatch, new_queries, record_ranges=[(0, 10), (0, 10)])
+    fix_results(monkeypatch, mirror_advice, local_copies=[])
     old, session = COPY._replace(start_offsets={"sales": (5, 5)}), fixed_session()
     topics, mirrored = {"sales": listed_topic("sales", 2)}, mirror_advice.MirroredQueries(session, [old])
     assert control._after_commits(session, old, topics, {"sales": (0, 0)}, mirrored)[0] == {"sales": (7, 0)}

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_readings import answer
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.operation import Risk
 from logctl.schemas.registry_client import RegisteredVersion, SchemaReference, SchemaSource
@@ -36,7 +36,7 @@ def versions(ids_by_subject):
 def test_an_import_continues_a_subject_only_between_a_mirrors_registries(
     monkeypatch, exported, present, numbers, warnings
 ):
-    answer(monkeypatch, import_plan, versions_by_subject=versions(present))
+    fix_results(monkeypatch, import_plan, versions_by_subject=versions(present))
     export = RegistryExport(
         [ExportedSubject(name, {}, one, frozenset()) for name, one in versions(exported).items()], {}
     )
@@ -64,7 +64,7 @@ def test_a_declared_schema_is_compared_with_the_latest_version(
     def lookup(name, source, deleted=False):
         return RegisteredVersion(name, declared, 7, source) if declared and (deleted or not is_deleted) else None
 
-    answer(monkeypatch, state_files, with_numbered_references=SOURCE)
+    fix_results(monkeypatch, state_files, with_numbered_references=SOURCE)
     source = SOURCE._replace(references=(SchemaReference("Address", "address", -1),))
     registry = SimpleNamespace(lookup=lookup, versions=lambda _: [1, 2])
     subject = state_files.DeclaredSubject("s", source, None, "file")
