@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.checks import ABSENT_ORIGIN
+from logctl.admin.copying.original_writers import original_writers
 from logctl.admin.copying.origins import NO_HEADER, MissingParts, origin_of
 from logctl.admin.copying.source import batch_records, committed_reader, examined
 from logctl.admin.copying.superseded import DeadLetter, SupersededLetters
@@ -135,6 +136,9 @@ class CopySelection:
                     self.spans = [[partition, first, reached[partition]] for partition, first, _ in self.spans]
                     self.misses = missed_before_reached
                     break
+        self._source.deadline.renew()
+        patience = self._source.deadline.at_most(self._source.deadline.left_s / 2)
+        letters.writers = original_writers(self._source.cluster, letters.equal_originals(), patience)
         self._superseded, self.late_corrections = letters.selected(), letters.late_corrections()
         self._source.deadline.renew()
 

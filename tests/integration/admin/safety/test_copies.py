@@ -292,6 +292,15 @@ def test_a_dead_letter_that_has_gone_back_is_recognised_in_a_loaded_export(logct
     assert (copied(), "may process both" in done.err) == (sent, 4 in sent)
 
 
+def test_a_record_that_has_failed_again_after_its_return_goes_back_once(logctl, fill, copied):
+    write(logctl.bootstrap, f"{logctl.topic}-out", [Stored(0, b"key", b"1")])
+    fill(dead_letters(logctl, "1@0"))
+    logctl("record copy @ --to-origin -y")
+    fill(dead_letters(logctl, "1@1"))
+    assert "supersedes 1 record (at 0:0)" in logctl("record copy @ --to-origin --skip-superseded -y").err
+    assert copied() == [1, 1, 1]
+
+
 def dead_letters(logctl, words):
     """Return a dead letter for each word, which has the value and the offset in the origin."""
     letters = []

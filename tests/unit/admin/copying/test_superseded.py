@@ -24,3 +24,25 @@ def test_only_the_last_correction_is_sent_or_else_the_last_dead_letter(values, s
     for offset, value in enumerate(values):
         letters.add(0, Record(offset, 2000, b"k", value, headers), is_selected=True, was_sent=False)
     assert {letter.offset for letter in letters.selected()} == set(range(len(values))) - {sent_offset}
+
+
+@pytest.mark.parametrize(
+    ("letters", "writers", "sent"),
+    [
+        pytest.param("bad@0 bad@1", "aa", [0, 1], id="twins"),
+        pytest.param("bad@0 bad@1", "ab", [1], id="a return has failed"),
+        pytest.param("bad@0 bad@1", "a", [0, 1], id="an unknown producer"),
+        pytest.param("bad@0 bad@1 good@0 good@1", "aa", [2, 3], id="corrected twins"),
+        pytest.param("bad@0 bad@1 good@0", "aa", [1, 2], id="one corrected twin"),
+        pytest.param("bad@0 bad@1 good@0", "ab", [2], id="a corrected return"),
+        pytest.param("bad@0 bad@1 good@0", "", [2], id="a correction and unknown producers"),
+        pytest.param("bad@0 bad@1 bad@2 bad@3", "aabb", [2, 3], id="both twins have failed again"),
+    ],
+)
+def test_equal_originals_are_one_record_if_different_producers_wrote_them(letters, writers, sent):
+    found, words = SupersededLetters(), [word.split("@") for word in letters.split()]
+    for offset, (value, original) in enumerate(words):
+        headers = origin_headers(("pay", 2), ORIGINAL._replace(offset=int(original)))
+        found.add(0, Record(offset, 1000, b"k", value.encode(), headers), is_selected=True, was_sent=False)
+    found.writers = {original: (ord(name), 0) for original, name in zip(found.equal_originals(), writers, strict=False)}
+    assert sorted(set(range(len(words))) - {letter.offset for letter in found.selected()}) == sent
