@@ -9,13 +9,17 @@ or exported.
 
 A key or value in which a rule cannot look for its place is masked whole: text that is not JSON, JSON that names a field
 twice, an unknown schema, or more than a MiB. A string that quotes JSON with a field of a rule's last name, as the
-payload of a dead letter does, is masked whole too. A path may name the branch of an Avro union, as
+payload of a dead letter does, is masked whole too. So is a header with running text that quotes a masked value, as the
+exception of a dead letter can.
+
+A path may name the branch of an Avro union, as
 `record consume --decode` prints it, or leave it out. A Protobuf field matches by its name and by its JSON name. Names
 match in any case, as in SQL, whose results have fields in upper case.
 """
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
@@ -32,6 +36,8 @@ from logctl.wire.records import Record
 
 MASK: Final = "***"
 _SEARCHED_BYTES_MAX: Final = 1 << 20
+_SHORTEST_QUOTE: Final = 3
+"""A shorter value occurs in any text."""
 _EVERY_VALUE: Final = JsonPathStep(None, deep=True)
 _BRACKETED_STEP: Final = re.compile(r"""\[(?:'[^']*'|"[^"]*"|[^]]*)\]""")
 _JOINED_RULE: Final = re.compile(r"[,|](header:|key:|value:|\$\.|(key|value)(,|$))")
@@ -68,11 +74,32 @@ def parse_masks(
 
             for part, stored, shown in ((KEY, record.key, shown_key), (VALUE, record.value, shown_value)):
                 kept = kept if shown is stored else with_id_header(kept, part, None)  # masked data has no schema
-            kept = tuple((name, _hidden(data) if is_masked(name) else data) for name, data in kept)
+            texts = [data for _, data in kept if data and b" " in data]
+            pairs = ((record.key, shown_key), (record.value, shown_value)) if texts else ()
+            secrets = [text for stored, shown in pairs for text in _masked_texts(stored, shown, structure)]
+            quoting = {data for data in texts if any(secret in data for secret in secrets)}
+            kept = tuple((name, _hidden(data) if is_masked(name) or data in quoting else data) for name, data in kept)
         shown_record = record._replace(key=shown_key, value=shown_value, headers=kept)
         return shown_record if shown_record == record else MaskedRecord(*shown_record)
 
     return masked
+
+
+def _masked_texts(stored: bytes | None, shown: bytes | None, structure: Callable[[bytes], Any]) -> set[bytes]:
+    """Return the values that the masks have removed from a key or value, as an exception may quote them."""
+    if stored is None or shown is None or shown is stored:
+        return set()
+
+    def values(data: bytes) -> set[str]:
+        try:
+            document = structure(data) if len(data) <= _SEARCHED_BYTES_MAX else None
+        except (ValueError, RecursionError):
+            return {bytes(data).decode(errors="replace")}
+        found = (holder[key] for holder, key in _EVERY_VALUE.places([document]))
+        return {str(value) for value in found if not isinstance(value, dict | list | bool | None)}
+
+    removed = (text for text in values(stored) - values(bytes(shown)) if len(text) >= _SHORTEST_QUOTE)
+    return {spelling.encode(errors="replace") for text in removed for spelling in (text, json.dumps(text)[1:-1])}
 
 
 def has_field_rules(rules: Iterable[str], part: str) -> bool:

@@ -7,6 +7,7 @@ import pytest
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.records.document_formats import document_bytes
 from logctl.admin.records.masked_record import MaskedRecord, reversibly
+from logctl.admin.records.masks import parse_masks
 from logctl.admin.records.reading import DecodingChoice, RecordReading
 from logctl.admin.records.text import MaskedPayload
 from logctl.common.errors import UsageError
@@ -52,3 +53,21 @@ def test_a_masked_export_has_the_text_that_can_be_encoded_and_stays_marked():
     value.reversible = lambda: b"for encoding"
     [record] = reversibly(lambda topic, partition, records: records)("t", 0, [MaskedRecord(0, 0, b"k", value, ())])
     assert (record.key, record.value, record.is_masked) == (b"k", b"for encoding", True)
+
+
+@pytest.mark.parametrize(
+    ("header", "is_masked"),
+    [
+        (b'refused {"email": "zo\\u00eb@a.example"}', True),
+        ("refused Order[email=zoë@a.example]".encode(), True),
+        (b"card 4111 has expired", True),
+        (b"order A-17 was refused", False),
+        (b"4111", False),
+    ],
+)
+def test_a_header_that_quotes_a_masked_value_is_masked(header, is_masked):
+    masked = parse_masks(["value:$..email", "value:$.card"], json.loads)
+    value = json.dumps({"order": "A-17", "card": 4111, "who": {"email": "zoë@a.example"}}).encode()
+    assert masked(Record(0, 0, None, value, (("error", header),))).headers == (
+        ("error", b"***" if is_masked else header),
+    )
