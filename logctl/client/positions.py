@@ -121,7 +121,10 @@ def parse_spans(offsets: str) -> dict[int, tuple[int, int]]:
     spans: dict[int, tuple[int, int]] = {}
     for word in offsets.split(","):
         found = re.fullmatch(r"([0-9]{1,9}):([0-9]{1,18})-([0-9]{1,18})", word.strip())
-        if found is None or int(found[2]) > int(found[3]) or int(found[1]) in spans:
+        if found and int(found[1]) in spans:
+            hint = "give one range for each partition, and repeat the command for a further range"
+            raise UsageError(f"--offsets names partition {int(found[1])} twice", hint)
+        if found is None or int(found[2]) > int(found[3]):
             hint = (
                 "write each offset range as PARTITION:FIRST-END (END is excluded), with FIRST at most END and one "
                 "range per partition: --offsets 0:100-200,3:0-50"
