@@ -26,7 +26,9 @@ _NewValues = dict[Resource, dict[str, str | None]]
 def managed_value_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield at most one warning about state files, and one about a reverted change."""
     if values := _new_values(plan):
-        yield from _declared(values, session)
+        # A restore itself says where a topic differs from its file, and there the topic must follow.
+        restored = {change.resource.name for change in plan.changes if change.resource.kind == "records"}
+        yield from _declared({key: new for key, new in values.items() if f"of {key}" not in restored}, session)
         # A larger task, such as a mirror's failover, sets values again that logctl itself has replaced meanwhile.
         is_part_of_larger_task = any(change.resource.kind not in LASTING_KINDS for change in plan.changes)
         if not (plan.undoes or plan.stored_in == "journal" or is_part_of_larger_task):

@@ -26,6 +26,7 @@ from logctl.admin.journal.merged import concerns
 from logctl.admin.team.field_values import changed_values, is_same, setting_values
 from logctl.common.errors import UsageError
 
+_RESTORE_ACTION: Final = "backup-topic.restore"
 _RESTORE: Final = "restored settings"
 """Stands for all settings that a topic's last restore did not set."""
 
@@ -146,11 +147,16 @@ class Authors:
         return changes
 
     def _restored_settings(self, record: JournalledPlan) -> Iterator[tuple[Resource, Values]]:
-        """Yield the topics that the plan has restored from a backup, with their settings, which its changes lack."""
+        """Yield the topics that the plan has restored from a backup, with their settings, which its changes lack. The
+        shared journal has no arguments of a colleague's restore, and so no settings."""
         for at, step in enumerate(record.document["steps"] if record.release else ()):
-            if "interim_configs" in step["arguments"] and record.step(at).state not in ("not begun", FAILED):
+            if record.step(at).state in ("not begun", FAILED):
+                continue
+            if "interim_configs" in step["arguments"]:
                 topic = step["arguments"].get("topic", {})
                 yield Resource("topic", str(topic.get("name"))), setting_values(topic.get("configs", {}))
+            elif step["action"] == _RESTORE_ACTION:
+                yield from ((Resource("topic", one["name"]), {}) for one in step["about"] if one["kind"] == "topic")
 
     def _sent_changes(self, record: JournalledPlan) -> Iterator[Change]:
         """Yield the plan's changes that may have taken effect, if the plan concerns the resources."""

@@ -270,21 +270,25 @@ def test_a_plan_that_deletes_several_topics_names_their_store(job, store):
     assert re.findall(rf"save topic (\S+) .* in file://{re.escape(store)}", shown) == ["many.1", "many.2"]
 
 
-def test_a_restored_topic_with_fewer_partitions_needs_no_other_restore(node, job, store):
-    job.env[VARIABLE], grown = store, [{"name": "grown", "partitions": 2}]
+@pytest.mark.parametrize("restorer", ["job", "colleague"])
+def test_a_restored_topic_with_fewer_partitions_needs_no_other_restore(node, job, store, restorer, tmp_path):
+    restoring = Operator(node.address, tmp_path / restorer)
+    name = f"grown-{restorer}"
+    job.env[VARIABLE], grown = store, [{"name": name, "partitions": 2}]
     client = admin.AdminClient({"bootstrap.servers": node.address})
-    pruning(job, "grown", "apply", "-y", topics=topics("grown"))
-    job("backup", "create", "--topic", "grown")
-    pruning(job, "grown", "apply", "-y", topics=grown)
-    client.delete_topics(["grown"])["grown"].result(30)
-    job("backup", "restore", "--topic", "grown", "-y")
-    result = pruning(job, "grown", "apply", "-y", topics=grown)
+    pruning(job, name, "apply", "-y", topics=topics(name))
+    job("backup", "create", "--topic", name)
+    pruning(job, name, "apply", "-y", topics=grown)
+    client.delete_topics([name])[name].result(30)
+    restored = restoring("backup", "restore", "--topic", name, "--store", store, "-y")
+    assert ("gets partitions=1" in restored.err, "must follow" in restored.err) == (True, False)
+    result = pruning(job, name, "apply", "-y", topics=grown)
     assert not printed_restores(result)
     assert "restored from a backup" in result.err
-    assert "--revert-drift topic/grown" in result.err
-    client.delete_topics(["grown"])["grown"].result(30)
-    client.create_topics([admin.NewTopic("grown", 1)])["grown"].result(30)
-    assert "perhaps by a producer" in pruning(job, "grown", "plan", topics=grown).out
+    assert f"--revert-drift topic/{name}" in result.err
+    client.delete_topics([name])[name].result(30)
+    client.create_topics([admin.NewTopic(name, 1)])[name].result(30)
+    assert "perhaps by a producer" in pruning(job, name, "plan", topics=grown).out
 
 
 def test_the_refusal_of_a_plan_that_is_only_listed_names_its_other_steps(node, job, store, tmp_path, monkeypatch):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from logctl.admin.changes.config_values import as_integer
 from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Topic
@@ -102,11 +103,17 @@ def in_place_warnings(
         yield f"topic {name} gets the settings {', '.join(gained)}"
 
 
-def state_file_warnings(session: Session, name: str, configs: Mapping[str, str]) -> Iterator[str]:
-    """Yield a warning if a state file declares other settings. The values may be forged, so they are only shown."""
+def state_file_warnings(session: Session, name: str, configs: Mapping[str, str], partitions: int) -> Iterator[str]:
+    """Yield warnings if a state file declares other settings, or more partitions. The values may be forged, so they are
+    only shown."""
     entry = read_owners(session).of(Resource("topic", name))
     if entry is None:
         return
+    if (count := as_integer(entry.values.get("partitions")) or 0) > partitions:
+        yield (
+            f"topic {name} gets partitions={partitions}, but the state file of owner {entry.owner} declares {count}: "
+            f"afterwards add --revert-drift topic/{name} to `logctl state apply` of that owner's files"
+        )
     declared = {key: entry.values.get(key) for key in entry.declared if key not in (EXISTENCE, *COUNTS)}
     if other := {key: value for key, value in declared.items() if not is_same(key, value, configs.get(key), {})}:
         restored = ", ".join(f"{key}={configs[key]}" if key in configs else f"no {key}" for key in other)

@@ -158,7 +158,7 @@ class TopicPlanner:
         elif existing:
             self._warnings += _other_settings(existing, topic["configs"])
         if is_taken_over or not existing:
-            self._warnings += state_file_warnings(session, name, topic["configs"])
+            self._warnings += state_file_warnings(session, name, topic["configs"], self._content.partition_count)
         self._warnings += (*self._group_warnings(groups), *self._rules_warnings())
         summary = (protection.sentence(name, seals=arguments["replace"]),) if is_taken_over or not existing else ()
         if protection.by_brokers:
