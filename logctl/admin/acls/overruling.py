@@ -132,6 +132,18 @@ def overrulings(transition: AclTransition) -> Iterator[Overruling]:
                 yield Overruling(rule, other, overlap, operations)
 
 
+def regranted(withdrawn: Iterable[Rule], added: Iterable[Rule], others: Iterable[Rule]) -> Iterator[tuple[Rule, Rule]]:
+    """Yield each withdrawn allow ACL with an added ACL that allows its operation again, at least in part. `others`: the
+    ACLs that exist or are declared, of which a deny ACL may keep the access closed."""
+    grants, denials = _Acls(added, parses_hosts=True), _Acls(others, parses_hosts=True)
+    for rule in withdrawn:
+        for grant, overlap in grants.overlapping(rule, "allow"):
+            allowed = bits_of(grant.operation, False) & ~denials.covered_bits(overlap, "deny")
+            if grant != rule and allowed & bits_of(rule.operation, True):
+                yield rule, grant
+                break
+
+
 @cache
 def _affected_bits(kind: str, operation: str, permission: str) -> int:
     """Return the operations that an ACL allows, or keeps clients from."""

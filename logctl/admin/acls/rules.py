@@ -8,6 +8,7 @@ the numbers of the wire stay inside `code_of` and `word_of`. Everything here is 
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
@@ -185,6 +186,20 @@ def _word(text: str) -> str:
 def rule_from(fields: Mapping[str, Any]) -> Rule:
     """Return the rule that `Rule._asdict()` made a document of."""
     return Rule(*(str(fields[name]) for name in Rule._fields))
+
+
+def rule_of_text(text: str) -> Rule | None:
+    """Return the rule that `str` has formatted as this text; None for any other text."""
+    word = r'("(?:[^"\\]|\\.)*"|[^ "]+)'
+    found = re.fullmatch(rf"(allow|deny) {word} (\S+) on (\S+) (prefix )?{word}(?: from {word})?", text)
+    if found is None:
+        return None
+    permission, principal, operation, kind, prefix, name, host = found.groups()
+    try:
+        principal, name, host = (json.loads(w) if w[0] == '"' else w for w in (principal, name, host or ANYWHERE))
+    except ValueError:
+        return None
+    return Rule(principal, host, kind, name, "prefixed" if prefix else "literal", operation, permission)
 
 
 class Filter(NamedTuple):

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.declarations import DeclarationStore, StoredDeclaration
 from logctl.admin.journal.journal import entry_time
-from logctl.admin.journal.shapes import FLAG, list_of, mapping_of, nullable, object_of, prose, text
+from logctl.admin.journal.shapes import FLAG, integer, list_of, mapping_of, nullable, object_of, prose, text
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -69,6 +69,8 @@ class Applied(NamedTuple):
     """The id that the topic had when an apply last left the topic without drift."""
     has_all_fields: bool = False
     """`values` has had every setting since the first apply, which release 0.7.0 did not ensure."""
+    subject_version: int = 0
+    """The version of a subject that has the declared schema; 0 where unknown."""
 
     def claims(self) -> list[Claim]:
         """Return the claims, first that of `owner`."""
@@ -95,6 +97,7 @@ _SHAPE: Final = object_of(
     {"name": text, "values": _VALUES},
     is_complete=FLAG,
     has_all_fields=FLAG,
+    subject_version=integer(0, 2**31 - 1),
     unconfirmed=_VALUES,
     declared=list_of(text),
     dropped=list_of(text),

@@ -51,6 +51,8 @@ class Compared(NamedTuple):
     topic_id: str = ""
     unrecorded: Mapping[str, tuple[str, str]] = {}
     """In a drift check, the present and the declared value of each differing field that no apply records."""
+    versions: tuple[int, int] = (0, 0)
+    """A subject's latest version, and the version that its declared schema has or will get; 0 where unknown."""
 
     def shown(self, difference: Difference) -> Difference:
         """Return the difference as a plan may show it."""

@@ -11,6 +11,7 @@ from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.plan_files import state_file_owners
 from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.applied import APPLIED, Applied, applied_from, applied_name, newest_entries
 from logctl.admin.journal.declarations import identified_cluster
@@ -93,7 +94,14 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
         for entry in sorted(reverted, key=lambda entry: not harms[entry])
     ]
     edits = map(edit_row, files.edits if reverted else ())
-    kept = [kept_warning(entry, files.on_drift, files.command) for entry in drift if entry.is_kept]
+    kept_fields: dict[Resource, list[str]] = {}
+    for entry in (entry for entry in drift if entry.is_kept):
+        kept_fields.setdefault(entry.resource, []).append(entry.field)
+    kept = [
+        kept_warning(entry, files.on_drift, files.command, [f for f in kept_fields[entry.resource] if f != entry.field])
+        for entry in drift
+        if entry.is_kept
+    ]
     if files.on_drift != OnDrift.KEEP:  # scripts look for undeclared settings in the `warnings` of JSON
         kept = [entry._replace(replaces=(entry.sentence,)) for entry in kept]
         plan = plan._replace(warnings=tuple(dict.fromkeys((*plan.warnings, *(entry.sentence for entry in kept)))))

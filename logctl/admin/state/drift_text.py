@@ -91,9 +91,11 @@ def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Conse
     )
 
 
-def kept_warning(drift: Difference, on_drift: str | None = OnDrift.KEEP, command: str = "") -> Consequence:
+def kept_warning(
+    drift: Difference, on_drift: str | None = OnDrift.KEEP, command: str = "", others: Sequence[str] = ()
+) -> Consequence:
     """Return the warning about drift that stays. Unless the operator has asked to keep drift, the advice says why the
-    drift stays, and has the whole `command` that reverts the drift."""
+    drift stays, and has the whole `command` that reverts the drift. `others`: its other drifted fields."""
     message = f"drift is kept: {drift_sentence(drift)}"
     is_dropped = drift.resource.kind == "topic" and not drift.where and drift.field != EXISTENCE
     if is_dropped:
@@ -102,6 +104,8 @@ def kept_warning(drift: Difference, on_drift: str | None = OnDrift.KEEP, command
         message += ", and the file's edit is not applied"
     option = f"--revert-drift {quote(applied_name(drift.resource))}"
     revert = f"run `{drift.apply_command} {option}`" if drift.apply_command else f"add {option}"
+    if others:
+        revert += f", which also reverts {join_names(others)}"
     if _is_password(drift):
         advice = f"to set the declared password, {revert}"
     elif _is_version(drift):

@@ -47,8 +47,10 @@ from logctl.admin.state.remarks import (
     first_access_warnings,
     first_apply_warnings,
     of_outdated_checkout,
+    regrant_warnings,
     repository_warnings,
     rival_warnings,
+    superseding_warnings,
     with_remarks,
 )
 from logctl.admin.state.replication import FactorChanges
@@ -169,6 +171,8 @@ class ApplyState(NamedTuple):
                 *repository_warnings(self.ownership, last, has_steps=bool(plan.steps)),
                 *first_apply_warnings(edits, last, self.on_drift),
                 *first_access_warnings(edits, self.ownership, last, self.on_drift),
+                *regrant_warnings(self.declared, snapshot, last),
+                *superseding_warnings(resources, last),
                 *rival_warnings((*edits, *drift), last),
                 *files.consequences,
             ),

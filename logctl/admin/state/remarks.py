@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.acls.acls import rules_seen
+from logctl.admin.acls.overruling import regranted
+from logctl.admin.acls.rules import rule_of_text
 from logctl.admin.changes.consequence import Consequence, Severity, Urgency, warning
 from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
@@ -12,6 +15,8 @@ from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.shapes import prose
 from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.state.access_plans import declared_rules
+from logctl.admin.state.compared import Compared
 from logctl.admin.state.files import Declared
 from logctl.admin.state.foreign_topics import skipped_user_losses
 from logctl.admin.state.kind_plan import KindPlan
@@ -111,6 +116,42 @@ def first_access_warnings(
         return ()
     message = f"no apply of these files is recorded, so this plan creates {join_names(access, _ACCESS_SHOWN)}"
     return (warning("first-apply", message, "after a restore, check that no hotfix had withdrawn this access"),)
+
+
+def regrant_warnings(declared: Declared, snapshot: Snapshot, last: LastApplied) -> Iterator[Consequence]:
+    """Yield a warning for each applied ACL that is gone from the cluster, and whose access a new ACL gives back."""
+    wanted = declared_rules(declared)
+    present = set(rules_seen(snapshot)) if wanted else set()
+    added = [rule for rule in wanted if rule not in present and f"acl/{rule}" not in last.entries]
+    if not added:
+        return
+    existing = {f"acl/{rule}" for rule in present}
+    gone = (name for name, entry in last.entries.items() if entry.declared and name not in existing)
+    rules = (rule_of_text(name.removeprefix("acl/")) for name in gone if name.startswith("acl/"))
+    withdrawn = [rule for rule in rules if rule and rule.permission == "allow"]
+    for rule, grant in regranted(withdrawn, added, (*present, *wanted)):
+        yield warning(
+            "withdrawn-access-returns",
+            f"this plan gives back withdrawn access: '{rule}' was deleted outside the files, which add '{grant}'",
+            "to keep that access closed, also declare the ACL with `permission: deny`",
+            withdrawn=rule._asdict(),
+            added=grant._asdict(),
+        )._replace(urgency=Urgency.FIRST)
+
+
+def superseding_warnings(resources: Iterable[Compared], last: LastApplied) -> Iterator[Consequence]:
+    """Yield a warning for each subject whose edited schema follows a version that no file has declared."""
+    for compared in resources:
+        entry = last.entries.get(applied_name(compared.resource))
+        latest, declared = compared.versions
+        if entry and 0 < entry.subject_version < latest < declared:
+            yield warning(
+                "version-superseded",
+                f"version {latest} of {compared.resource} was registered outside the files, and the edited schema "
+                "replaces it as the latest version",
+                f"check that the file also has the changes of version {latest}",
+                resource=compared.resource._asdict(),
+            )._replace(urgency=Urgency.FIRST)
 
 
 def rival_warnings(differences: Iterable[Difference], last: LastApplied) -> Iterator[Consequence]:

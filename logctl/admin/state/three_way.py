@@ -261,6 +261,7 @@ class Comparison:
                     declared=sorted(compared.declared),
                     dropped=sorted(field for field in undeclared if field in earlier),
                     description=prose(getattr(item.wanted, "description", "")),
+                    subject_version=compared.versions[1],
                 )
                 drift = self._drift.get(compared.resource, {})
                 staying = [

@@ -327,3 +327,16 @@ def test_a_plan_warns_that_the_versions_of_a_deleted_subject_stay_deleted(logctl
     assert any("soft-deleted versions 1, 2" in warning for warning in plan["warnings"])
     logctl("audit", "undo", "last", "--registry", registry.url, "-y")
     assert registry.get(f"/subjects/{name}/versions") == [1, 2]
+
+
+def test_a_plan_warns_that_an_edited_schema_supersedes_a_hotfix(logctl, registry, name, tmp_path):
+    def applied(schema):
+        document = {"schemas": [{"subject": name, "format": "avro", "schema": schema}]}
+        return state(logctl, "apply", document, "--registry", registry.url, "--on-drift", "keep", "-y").err
+
+    applied('["int"]')
+    assert "outside the files" not in applied('["int", "long"]')
+    (hotfix := tmp_path / "hotfix.avsc").write_text('["int", "long", "float"]')
+    assert logctl("schema", "register", name, str(hotfix), "--registry", registry.url, "-y").code == 0
+    assert "the latest version is 3" in applied('["int", "long"]')
+    assert f"version 3 of subject {name} was registered outside the files" in applied('["int", "long", "double"]')

@@ -150,13 +150,14 @@ def add_operations(operations: ServiceOperations, session: Session, declared: De
     for item in declared.items:
         if isinstance(item.wanted, DeclaredRegistry | DeclaredSubject):
             compared = _compared(registry, item, item.wanted, existing)
-            if isinstance(item.wanted, DeclaredSubject) and item.wanted.name in existing:
-                versions = _other_latest(registry, item.wanted, next_versions, with_deleted=declared.checks_drift)
-                if versions and declared.checks_drift:
-                    unrecorded = {LATEST_VERSION: (str(versions[0]), str(versions[1].version))}
-                    compared = compared._replace(unrecorded=unrecorded)
-                elif versions:
-                    operations.report.unmet.append(_newer_version_warning(*versions, item.where))
+            if isinstance(item.wanted, DeclaredSubject) and item.wanted.name in existing and item.wanted.source:
+                latest, found = _versions(registry, item.wanted, next_versions, with_deleted=declared.checks_drift)
+                compared = compared._replace(versions=(latest, found.version if found else latest + 1))
+                older = found if found and latest and latest != found.version else None
+                if older and declared.checks_drift:
+                    compared = compared._replace(unrecorded={LATEST_VERSION: (str(latest), str(older.version))})
+                elif older:
+                    operations.report.unmet.append(_newer_version_warning(latest, older, item.where))
             operations.compared.append(compared)
             session.deadline.renew()
     if extra := removed_names(operations.report, declared, "schemas", existing):
@@ -178,27 +179,27 @@ def _compared(
         declaration = wanted._replace(source=None) if isinstance(wanted, DeclaredSubject) and keeps_version else wanted
         return declaration._replace(compatibility=kept.get("compatibility", wanted.compatibility))
 
-    return compared_item(item, {"compatibility": wanted.compatibility}, present, keeping)
+    compared = compared_item(item, {"compatibility": wanted.compatibility}, present, keeping)
+    return compared._replace(versions=(0, 1)) if is_missing else compared
 
 
-def _other_latest(
+def _versions(
     registry: SchemaRegistryClient, subject: DeclaredSubject, changing: Collection[str], *, with_deleted: bool
-) -> tuple[int, RegisteredVersion] | None:
-    """Return the latest version's number and the version with the declared schema, if these differ. A schema that the
-    subject lacks is an edit, and so is a schema that follows the latest version of a `changing` subject."""
-    if subject.source is None:
-        return None
+) -> tuple[int, RegisteredVersion | None]:
+    """Return the latest version's number, and the version with the declared schema. A schema that the subject lacks is
+    an edit, and so is a schema that follows the latest version of a `changing` subject."""
+    assert subject.source is not None
+    latest = max(registry.versions(subject.name), default=0)
     if any(entry.version == -1 and entry.subject in changing for entry in subject.source.references):
-        return None
+        return latest, None
     try:
         source = with_numbered_references(registry, subject.source)
     except MissingReference:
-        return None
+        return latest, None
     found = registry.lookup(subject.name, source)
     if found is None and with_deleted:
         found = registry.lookup(subject.name, source, deleted=True)
-    latest = max(registry.versions(subject.name), default=None) if found else None
-    return (latest, found) if found and latest and latest != found.version else None
+    return latest, found
 
 
 def _newer_version_warning(latest: int, declared: RegisteredVersion, where: str) -> str:

@@ -3,7 +3,9 @@
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
+from logctl.admin.acls.rules import Rule, rule_of_text
 from logctl.admin.changes.drift import Difference
 from logctl.admin.changes.operation import Change, Plan, StateFiles
 from logctl.admin.changes.snapshot import Resource
@@ -111,3 +113,42 @@ def test_prune_deletes_no_super_user_without_a_prompt(change, deletes, is_refuse
     state = SimpleNamespace(declared=SimpleNamespace(removals=Removals(deletes)))
     snapshot = SimpleNamespace(states={plan.users.LOGIN_SETTINGS: {"super_users": ["User:root"]}})
     assert bool(plan.ApplyState._super_user_refusal(state, Plan("apply", (change,)), snapshot)) is is_refused
+
+
+WRITE = Rule("User:api", "*", "topic", "booking.crew", "literal", "write", "allow")
+WIDER = WRITE._replace(resource_name="booking.", pattern_type="prefixed")
+
+
+@pytest.mark.parametrize(
+    ("declared", "present", "is_named"),
+    [
+        ([WIDER], [], True),
+        ([WRITE._replace(operation="all")], [], True),
+        ([WIDER], [WRITE], False),
+        ([WIDER, WRITE._replace(permission="deny")], [], False),
+        ([WIDER._replace(operation="read")], [], False),
+        ([WIDER._replace(principal="User:web")], [], False),
+        ([WRITE], [], False),
+    ],
+)
+def test_a_new_acl_that_gives_back_withdrawn_access_is_named(monkeypatch, declared, present, is_named):
+    fix_results(monkeypatch, remarks, declared_rules=declared, rules_seen=present)
+    last = LastApplied({f"acl/{WRITE}": Applied(f"acl/{WRITE}", declared=["exists"])})
+    assert [entry.fields["withdrawn"] for entry in remarks.regrant_warnings(None, None, last)] == [
+        WRITE._asdict()
+    ] * is_named
+
+
+@pytest.mark.parametrize("name", ["orders", "prefix", 'a "b" from c', "größe", "*"])
+@pytest.mark.parametrize("rule", [WRITE, WIDER._replace(host="10.0.0.0/8", principal="User:CN=a b")])
+def test_the_text_of_an_acl_gives_the_acl_back(rule, name):
+    assert rule_of_text(str(rule := rule._replace(resource_name=name))) == rule
+
+
+@pytest.mark.parametrize(
+    ("applied", "versions", "is_named"), [(1, (2, 3), True), (2, (2, 3), False), (1, (2, 2), False), (0, (2, 3), False)]
+)
+def test_an_edited_schema_that_follows_a_hotfix_is_named(applied, versions, is_named):
+    compared = Compared(Resource("subject", "s"), "a", {}, {}, versions=versions)
+    last = LastApplied({"subject/s": Applied("subject/s", subject_version=applied)})
+    assert bool(list(remarks.superseding_warnings([compared], last))) is is_named

@@ -50,10 +50,10 @@ def test_an_import_continues_a_subject_only_between_a_mirrors_registries(
 @pytest.mark.parametrize(
     ("declared", "is_deleted", "with_deleted", "changing", "expected"),
     [
-        pytest.param(2, False, False, [], None, id="the latest"),
-        pytest.param(1, False, False, [], (2, 1), id="an older version"),
+        pytest.param(2, False, False, [], 2, id="the latest"),
+        pytest.param(1, False, False, [], 1, id="an older version"),
         pytest.param(None, False, True, [], None, id="an edit"),
-        pytest.param(3, True, True, [], (2, 3), id="a deleted version is drift"),
+        pytest.param(3, True, True, [], 3, id="a deleted version is drift"),
         pytest.param(3, True, False, [], None, id="a deleted version is registered again"),
         pytest.param(1, False, False, ["address"], None, id="follows a subject that changes"),
     ],
@@ -68,8 +68,8 @@ def test_a_declared_schema_is_compared_with_the_latest_version(
     source = SOURCE._replace(references=(SchemaReference("Address", "address", -1),))
     registry = SimpleNamespace(lookup=lookup, versions=lambda _: [1, 2])
     subject = state_files.DeclaredSubject("s", source, None, "file")
-    found = state_files._other_latest(registry, subject, changing, with_deleted=with_deleted)
-    assert (found and (found[0], found[1].version)) == expected
+    latest, found = state_files._versions(registry, subject, changing, with_deleted=with_deleted)
+    assert (latest, found and found.version) == (2, expected)
 
 
 @pytest.mark.parametrize(("is_renumbered", "risk"), [(False, Risk.SAFE), (True, Risk.DISRUPTIVE)])
