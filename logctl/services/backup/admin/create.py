@@ -175,7 +175,7 @@ class PointRun:
 
     def _warn_of_unsaved_schemas(self) -> None:
         if self.source.lacks_registry and has_used_registry(self._points, self.source.names):
-            self.gaps.append(
+            (self.source.failures if self._arguments.get("fail_on_gaps") else self.gaps).append(
                 "the schemas are not saved: this cluster has used a schema registry, but none is known here; give "
                 "--registry URL, or --no-schemas if no saved record needs a schema"
             )

@@ -38,6 +38,7 @@ from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.retention import age_and_size, limits_for
 from logctl.services.backup.model.selection import SelectedTopic
 from logctl.services.backup.model.store import BackupStore
+from logctl.tier.names import TOPIC_SWITCH
 from logctl.wire import compression
 from logctl.wire.closed_topics import SEAL_SETTINGS
 
@@ -112,6 +113,10 @@ class SettingsChoice:
             if error.kafka_name in _OBJECTIONS:
                 error.hint = "replace a saved setting with `logctl backup restore --config NAME=VALUE`, or drop it "
                 error.hint += "with --config NAME="
+                if configs.get(TOPIC_SWITCH) == "true" and not self._refusal({**configs, TOPIC_SWITCH: "false"}):
+                    error.hint = (
+                        f"the topic was tiered: give the brokers a remote store, or add --config {TOPIC_SWITCH}="
+                    )
             if raised and not self._refusal(configs):
                 error.hint = f"the oldest records need {settings_text(raised)}; {_without_oldest(self.raised_from)}"
             raise error

@@ -44,8 +44,10 @@ def test_a_group_keeps_its_earlier_offsets_unless_it_is_known_to_be_deleted(monk
 )
 def test_an_unknown_registry_is_a_gap_only_where_one_was_used(run, lacks_registry, parts, topic, gaps):
     run._points, run.source.names, run.source.lacks_registry = [point(parts=parts)], [topic], lacks_registry
-    run._warn_of_unsaved_schemas()
-    assert len(run.gaps) == gaps
+    run.source.failures = []
+    for run._arguments in {}, {"fail_on_gaps": True}:
+        run._warn_of_unsaved_schemas()
+    assert (len(run.gaps), len(run.source.failures)) == (gaps, gaps)
 
 
 def test_a_hidden_topic_is_not_reported_as_deleted(monkeypatch, run):
