@@ -151,7 +151,8 @@ def _passed_warning(group: str, topic: str, spans: Mapping[int, UnmatchedRecords
     )
     if prefix := next(filter(group.startswith, group_prefixes()), None):
         advice = (
-            "a SQL query cannot replay single records: the results that it has written for them on the target are kept "
+            "a SQL query cannot replay single records: a table counts them only after a restart from the earliest "
+            "offset; the results that a stream has written for them on the target are kept "
             "records of its result topic, so save those before any trim of that topic; records that have no result "
             "yet get one only if you empty that topic and restart the query from the earliest offset, so first read "
             f"what `logctl sql query restart {group.removeprefix(prefix)} --from earliest --dry-run` says "

@@ -191,6 +191,8 @@ def _stops_plan(
     }
     step = Step(accept_stops.name, title, arguments, Risk.DESTRUCTIVE, resources)
     warnings = _cost_of_keeping(stops, positions)
+    if anew := sorted({topic for (topic, _), stop in stops.items() if stop.cause is StopCause.TARGET_RECREATED}):
+        warnings += (f"a new copy is not tiered, so repeat any `tier enable` for {with_noun('topic', anew, 10)}",)
     return Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=resources))
 
 

@@ -30,11 +30,13 @@ _SWITCH_MS: Final = 15 * 60_000
 
 class TopicCopy(NamedTuple):
     """`source_id`: of the original topic, as `uuid_text` writes it. `ends`: by partition, the offset behind the copied
-    records. `has_records`: this mirror has copied at least one record."""
+    records. `has_records`: this mirror has copied at least one record. `kept_records`: the records that only this
+    cluster has, which `mirror resume` has kept."""
 
     source_id: str | None
     ends: Mapping[int, int]
     has_records: bool
+    kept_records: int = 0
 
 
 class LocalCopies(NamedTuple):
@@ -93,6 +95,7 @@ def _copies_of(cluster: Cluster, name: str, wanted_ids: Mapping[str, bytes], dea
             uuid_text(record.source_id) if record.source_id else None,
             {number: entry.position.target_offset for number, entry in positions[topic].items()},
             any(map(_has_records, positions[topic].values())),
+            sum(entry.position.target_only.records for entry in positions[topic].values()),
         )
         for topic, record in originals.items()
     }

@@ -85,6 +85,12 @@ def doubling_problem(query: QueryDefinition, mirror: LocalCopies) -> str:
     )
 
 
+def uncounted_inputs(query: QueryDefinition, mirror: LocalCopies) -> list[str]:
+    """Return a table's inputs that have kept records. The state from the mirror's source has never seen those."""
+    inputs = (topic for topic in query.input_topics if topic in mirror.topics and query.sink.kind == "TABLE")
+    return [topic for topic in inputs if mirror.topics[topic].kept_records]
+
+
 def restart_start(query: QueryDefinition, *, has_moved_offsets: bool, has_state: bool = False) -> str:
     """Return the value of --from that continues the query without a second result for a stream's record. `has_state`:
     a saved state belongs to the offsets."""

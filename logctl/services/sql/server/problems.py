@@ -14,6 +14,8 @@ from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
 from logctl.services.sql.model.input_history import result_changes
+from logctl.services.sql.model.mirrored import restart_command, restart_start
+from logctl.services.sql.model.saved_state import needs_state
 from logctl.services.sql.model.status import clock_advice, skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
@@ -48,7 +50,9 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal
         return QueryProblem(error.message, error.hint or restart_advice(query), is_final=True)
     if isinstance(error, StateLost):
         advice = "if another instance still has the query's state folder, run only that instance, and the query goes on"
-        return QueryProblem(error.message, f"{advice}; otherwise {restart_advice(query)}", error.is_final)
+        return QueryProblem(
+            error.message, f"{advice}; otherwise {restart_advice(query, has_state=False)}", error.is_final
+        )
     if isinstance(error, OffsetsGone | LogTruncated | TopicCreatedAgain):
         return QueryProblem(error.message, restart_advice(query), is_final=True)
     if isinstance(error, LogctlError) and error.resource_name == query.changelog_topic:
@@ -77,20 +81,23 @@ def is_out_of_memory(error: Exception) -> bool:
     return is_in_commit or isinstance(error, duckdb.OutOfMemoryException | MemoryError)
 
 
-def restart_advice(query: QueryDefinition) -> str:
-    """Return the ways to restart a failed query. The one that keeps a stream's results is first if they can change."""
-    command = f"logctl sql query restart {query.id}"
+def restart_advice(query: QueryDefinition, *, has_state: bool = True) -> str:
+    """Return the ways to restart a failed query. The way that keeps the results is first if the other way can change
+    them. `has_state`: the query's saved state is not known to be lost."""
+    start = restart_start(query, has_moved_offsets=True, has_state=has_state and needs_state(query))
     changes = "".join(f"; {sentence}" for sentence in result_changes(query, {}, query))
     replacing = (
-        f"`{command} --from earliest` writes all results again, so first empty topic {query.sink.topic} with "
+        f"{restart_command(query, 'earliest')} writes all results again, so first empty topic {query.sink.topic} with "
         f"`logctl topic trim`, and treat the queries that read it alike{changes}"
     )
+    if start == "earliest":
+        return f"restart the query: {replacing}; --from committed or --from latest would begin its totals at zero"
     keeping = (
-        f"`{command} --from committed` keeps the existing results and repeats no record, unless an input topic was "
-        "created again without the query's latest offsets; --from latest skips the unread records"
+        f"{restart_command(query, start)} keeps the existing results and repeats no record, unless an input topic was "
+        "created again without the query's latest offsets"
     )
-    ways = (keeping, replacing) if changes and query.sink.kind == "STREAM" else (replacing, keeping)
-    return f"restart the query with empty state: {'; '.join(ways)}"
+    ways = (keeping, replacing) if changes or start == "state" else (replacing, keeping)
+    return f"restart the query: {'; '.join(ways)}"
 
 
 def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:

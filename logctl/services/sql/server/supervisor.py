@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.groups import delete_group
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
@@ -239,11 +240,19 @@ class QuerySupervisor:
         ]
         self._statuses.report([*(worker.status for worker in self.active_workers()), *unreadable])
         if self._changelogs_sweep.expired:
+            self._sweep_groups(defined)
             self._sweep_changelogs(defined)
         for query_id in reported.keys() - {*defined.queries, *defined.unreadable, *self._workers}:
             self._delete_group(query_group(query_id))
             self._statuses.remove(query_id)
             self._service.log("terminated", f"Query {query_id} was terminated")
+
+    def _sweep_groups(self, defined: DefinedQueries) -> None:
+        """Delete the groups of terminated queries that never ran here, which a mirror or a restore has brought."""
+        ended = {query_group(query_id) for query_id in defined.retired - {*defined.queries, *self._workers}}
+        with suppress(LogctlError):
+            for group in listed_groups(self._cluster, ended.__contains__, {}, self._deadline()) if ended else ():
+                self._delete_group(group)
 
     def _sweep_changelogs(self, defined: DefinedQueries) -> None:
         """Delete the changelogs of ended queries. The topics are listed before the definitions are found to be current,

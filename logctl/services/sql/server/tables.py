@@ -30,11 +30,13 @@ _COUNTERS_INTERVAL_MS: Final = 1_000
 
 
 class DefinedQueries(NamedTuple):
-    """`unreadable`: the reason for each query whose record this version cannot read. `position`: in the topic."""
+    """`unreadable`: the reason for each query whose record this version cannot read. `position`: in the topic.
+    `retired`: the ids of the terminated queries."""
 
     queries: Mapping[str, QueryDefinition]
     unreadable: Mapping[str, str]
     position: int
+    retired: frozenset[str] = frozenset()
 
 
 class DefinitionsFollower:
@@ -75,7 +77,10 @@ class DefinitionsFollower:
             return
         for record in records:
             self._definitions.apply(record.key, record.value)
-        self.defined = DefinedQueries(dict(self._definitions.queries), self._definitions.unreadable_queries, position)
+        table = self._definitions
+        self.defined = DefinedQueries(
+            dict(table.queries), table.unreadable_queries, position, frozenset(table.retired_ids)
+        )
         self._changed.set()
 
     def is_current(self, cluster: Cluster, deadline: Deadline) -> bool:

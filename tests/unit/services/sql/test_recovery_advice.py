@@ -210,7 +210,14 @@ def plan_with(**arguments):
 def test_only_the_readers_of_a_stream_count_repeated_records_twice(monkeypatch, topics, ids):
     fix_results(monkeypatch, repeated_input, read_definitions=CHAIN)
     found = repeated_input.repeat_consequences(plan_with(name="in", topics=topics), fixed_session())
-    assert [entry.fields["queries"] for entry in found] == ids
+    assert [entry.fields["queries"] for entry in found if entry.kind == "sql-input-repeated"] == ids
+
+
+def test_a_table_keeps_the_rows_that_a_new_snapshot_lacks_until_its_input_is_trimmed(monkeypatch):
+    fix_results(monkeypatch, repeated_input, read_definitions=CHAIN)
+    [found] = repeated_input.repeat_consequences(plan_with(name="in", topics=["SHOPS"]), fixed_session())
+    assert (found.kind, found.fields["queries"]) == ("sql-deleted-rows-stay", ["Q_NAMES"])
+    assert "topic trim SHOPS --to-latest" in commands_in(found.advice)
 
 
 def test_the_repeated_input_is_trimmed_with_the_results_and_no_unread_topic_is(monkeypatch):
@@ -224,3 +231,9 @@ def test_an_erased_value_is_followed_through_the_results_of_queries(monkeypatch)
     fix_results(monkeypatch, erased_keys, read_definitions=CHAIN)
     found = erased_keys.queries_of_erased_key(plan_with(topic="sales"), fixed_session())
     assert [entry.fields["topic"] for entry in found] == ["billed", "mailed"]
+
+
+@pytest.mark.parametrize(("has_state", "starts"), [(True, ["state", "earliest"]), (False, ["earliest"])])
+def test_the_service_advises_a_table_no_restart_that_resets_its_totals(has_state, starts):
+    advice = restart_advice(query("sales", "TOTALS"), has_state=has_state)
+    assert [start for _, start in restarts_in(advice)] == starts

@@ -255,3 +255,22 @@ def test_a_record_of_a_copy_is_newer_than_the_inherited_records_despite_a_lower_
     stepped.pipeline = QueryPipeline(stepped.database, plan, None, generation=1)
     stepped.offsets.clear()
     assert stepped.rows(OracleEvent("orders", 0, 1000, "k", {"customer": "ann", "amount": 2})) == [("ann", 2)]
+
+
+def test_the_service_deletes_only_the_groups_of_terminated_queries(monkeypatch):
+    present = [f"logctl-sql-{name}" for name in ("ENDED", "RESTORED", "STOPPING", HEIR.id)]
+    monkeypatch.setattr(supervisor, "listed_groups", lambda _, is_wanted, *__: list(filter(is_wanted, present)))
+    calls = fix_results(monkeypatch, supervisor.QuerySupervisor, _deadline=Deadline(60), _delete_group=None)
+    service = object.__new__(supervisor.QuerySupervisor)
+    service._cluster, service._workers = None, {"STOPPING": None}
+    service._sweep_groups(SimpleNamespace(queries={HEIR.id: HEIR}, retired=frozenset({"ENDED", "STOPPING", "GONE"})))
+    assert [call.args[0] for call in calls._delete_group.mock_calls] == ["logctl-sql-ENDED"]
+
+
+@pytest.mark.parametrize(("kept_records", "start"), [(0, "state"), (40, "earliest")])
+def test_a_table_is_computed_again_if_its_input_has_kept_records(restart, kept_records, start):
+    mirror = mirror_of("sales", 9, False, MOVED)
+    mirror = mirror._replace(topics={"sales": mirror.topics["sales"]._replace(kept_records=kept_records)})
+    plan, _ = restart(TOTALS, "state", replaced=["sales"], mirrors=[mirror])
+    assert any("will not count" in sentence for sentence in plan.warnings) == bool(kept_records)
+    assert f"--from {start}" in mirror_advice.MirroredQueries(fixed_session(), [TOTALS]).copied(TOTALS).advice

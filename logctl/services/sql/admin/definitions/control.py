@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for, with_commands_for
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
@@ -55,6 +55,7 @@ from logctl.services.sql.model.mirrored import (
     origin_mirror,
     restart_start,
     skipping_advice,
+    uncounted_inputs,
 )
 from logctl.services.sql.model.saved_state import can_replay, needs_state, replayed_state, saved_state
 from logctl.services.sql.model.status import INHERITS_STATE, UPGRADE_SERVICE
@@ -214,6 +215,11 @@ class RestartQuery(NamedTuple):
         replayed = state if isinstance(state, ReplayedState) else None
         warnings = [] if state else [_consequence(old, self.start)]
         warnings += [REPLAY_COST] if replayed else []
+        if inherited and (copied := mirrored.copied(old)) and (names := uncounted_inputs(old, copied.mirror)):
+            warnings.append(
+                f"{label(old.sink)} will not count the records of {with_noun('topic', names)} that `mirror resume` has "
+                "kept; --from earliest counts them, but not the records that have expired"
+            )
         if self.start in ("committed", "state"):
             reread = set() if state else new_queries.table_topics(old.inputs, is_skipping=True)
             continued = {name: topic for name, topic in topics.items() if name not in reread}
@@ -321,7 +327,7 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     return (
         f"the restarted query {skipped}starts without state: aggregates and stream joins leave out all earlier "
         f"records, and new results are written after the old results in {sink}"
-    )
+    ) + "; --from state keeps the state" * (start == "committed")
 
 
 def _without_replaced_results(

@@ -23,7 +23,13 @@ from logctl.services.sql.admin.queries.positions import has_saved_state, query_p
 from logctl.services.sql.admin.queries.recomputing import input_histories, writers_first
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.input_history import result_changes
-from logctl.services.sql.model.mirrored import competing_mirror, restart_command, restart_start, skipping_advice
+from logctl.services.sql.model.mirrored import (
+    competing_mirror,
+    restart_command,
+    restart_start,
+    skipping_advice,
+    uncounted_inputs,
+)
 from logctl.services.sql.model.saved_state import needs_state
 from logctl.wire.primitives import uuid_text
 
@@ -121,10 +127,17 @@ def _of_carried(
         advice = advice_after_loss(session, queries, all_queries, has_offsets)
         yield _warning("sql-inconsistent-results", queries, INEXACT_AFTER_LOSS, advice)
         return
+    inputs = {topic for query in queries for topic in query.input_topics}
+    own = [
+        entry for entry in local_copies(session.cluster, inputs, session.deadline) if entry.mirror == definition.name
+    ]
+    uncounted = [query for query in queries if any(uncounted_inputs(query, entry) for entry in own)]
+
+    def has_state(query: QueryDefinition) -> bool:
+        return query not in uncounted and has_saved_state(source, query, session.deadline)
+
     starts = {
-        query.id: restart_start(
-            query, has_moved_offsets=has_offsets(query), has_state=has_saved_state(source, query, session.deadline)
-        )
+        query.id: restart_start(query, has_moved_offsets=has_offsets(query), has_state=has_state(query))
         for query in queries
     }
     commands = [restart_command(query, starts[query.id]) for query in queries]
@@ -134,14 +147,16 @@ def _of_carried(
     advice = f"after the failover and before the producers start, run on the target: {', '.join(commands)}"
     yield _warning("sql-restart-needed", queries, effect, advice)
     stateless = [query for query in queries if needs_state(query) and starts[query.id] != "state"]
-    if tables := [query for query in stateless if query.sink.kind == "TABLE"]:
-        effect = "the restart computes each table again, so its readers get the rows again"
-        histories = input_histories(session, tables, source)  # offsets in a new copy start at 0
-        changes = [sentence for query in tables for sentence in result_changes(query, histories, query)]
-        yield _warning("sql-tables-recomputed", tables, "; ".join((effect, *changes)), _SAVING if changes else "")
     if joins := [query for query in stateless if query.sink.kind == "STREAM"]:
         effect = "the restarted join of streams does not pair a record from before the failover with a later record"
         yield _warning("sql-join-state-left", joins, effect, "")
+    if tables := [query for query in stateless if query.sink.kind == "TABLE"]:
+        effect = "the restart computes each table again, so its readers get the rows again"
+        if uncounted:
+            effect += ", and the rows count the records that `mirror resume` has kept, which --from state leaves out"
+        histories = input_histories(session, tables, source)  # offsets in a new copy start at 0
+        changes = [sentence for query in tables for sentence in result_changes(query, histories, query)]
+        yield _warning("sql-tables-recomputed", tables, "; ".join((effect, *changes)), _SAVING if changes else "")
 
 
 def _of_target(

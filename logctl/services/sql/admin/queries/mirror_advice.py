@@ -20,6 +20,7 @@ from logctl.services.sql.model.mirrored import (
     origin_mirror,
     restart_command,
     restart_start,
+    uncounted_inputs,
 )
 from logctl.wire.primitives import uuid_text
 
@@ -83,6 +84,7 @@ class MirroredQueries:
             return f"the query waits for the failover of mirror {mirror.mirror}, whose preview names the restart"
         if not mirror.phase.is_source_lost:
             has_state = has_saved_state(self._session.cluster, query, self._session.deadline)
+            has_state = has_state and not uncounted_inputs(query, mirror)
             return f"run {restart_command(query, restart_start(query, has_moved_offsets=True, has_state=has_state))}"
         if mirror.mirror not in self._losses:
             self._losses[mirror.mirror] = self._loss_advice(mirror)

@@ -1,4 +1,4 @@
-"""Names the queries that count or emit records again when a source connector repeats all its records."""
+"""Names the queries that count records again, or keep deleted rows, when a source connector repeats its records."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ from logctl.services.sql.model.definitions import QueryDefinition
 
 _KIND: Final = "sql-input-repeated"
 _NAMED: Final = 100
-_WHEN: Final = "to count each record once, after the connector has stopped and before you resume it"
+_MOMENT: Final = "after the connector has stopped and before you resume it"
+_WHEN: Final = f"to count each record once, {_MOMENT}"
 _INPUT_COST: Final = (
     "The trim of the connector's topics deletes records that other groups have not read, and the connector writes "
     "again only what its system still has"
@@ -56,6 +57,16 @@ def _of_known_topics(name: str, topics: Collection[str], queries: Sequence[Query
         steps = ", ".join(recomputing_steps(readers, queries, emptied_inputs=repeated))
         advice = f"{_WHEN}, run: {steps}. {_INPUT_COST}. {RECOMPUTING_COSTS}"
         yield warning(_KIND, message, advice, connector=name, queries=ids, topics=repeated)
+    looked_up = [topic for topic in topics if topic not in repeated]
+    if tables := [query for query in queries if query.sink.kind == "TABLE" and {*query.input_topics} & {*looked_up}]:
+        ids, read = [query.id for query in tables], [t for t in looked_up if any(t in q.input_topics for q in tables)]
+        message = (
+            f"a new snapshot of connector {name} has no record for a row that was deleted meanwhile, so such a row "
+            f"stays in {join_names(read, _NAMED)} and in the results of {join_names(ids, _NAMED)}"
+        )
+        steps = ", ".join(recomputing_steps(tables, queries, emptied_inputs=read))
+        advice = f"to remove such rows, {_MOMENT}, run: {steps}. {_INPUT_COST}. {RECOMPUTING_COSTS}"
+        yield warning("sql-deleted-rows-stay", message, advice, connector=name, queries=ids, topics=read)
 
 
 def _of_unknown_topics(name: str, queries: Sequence[QueryDefinition]) -> Iterator[Consequence]:
