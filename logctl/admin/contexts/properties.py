@@ -13,6 +13,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.property_names import ALIASES, KNOWN_ELSEWHERE, USED, is_known, is_secret, near
@@ -130,13 +131,23 @@ def _check_flag(name: str) -> None:
 
 def from_file(path: str) -> tuple[list[Given], list[str]]:
     """Of a .properties file, with warnings. Raises UsageError naming file and line of what cannot be read."""
-    pairs = read(path)
+    pairs = [(name, _in_copied_site(path, name, value), line) for name, value, line in read(path)]
     given = [Given(name, value, f"{path}, line {line}", is_from_file=True) for name, value, line in pairs]
     warnings = unknown_names(given) if given else [f"{path} contains no properties"]
     if any(holds_secret(one.name, one.value) for one in given) and _is_open(path):
         remedy = f"chmod 600 {shell_words.quote(str(path))}"
         warnings.append(f"{path} holds a secret, and other users can read the file; run: {remedy}")
     return given, warnings
+
+
+def _in_copied_site(path: str, name: str, value: str) -> str:
+    """Return the value, with the ca.pem beside a site's login file in place of that in another copy of the folder.
+    The file holds an absolute path, because Apache's tools read it too."""
+    if name != "ssl.truststore.location":
+        return value
+    own = Path(os.path.abspath(path)).with_name("ca.pem")
+    is_of_site = own.match("sites/*/tls/ca.pem") and Path(value).parts[-4:] == own.parts[-4:]
+    return str(own) if is_of_site and os.path.exists(own) else value
 
 
 def _is_open(path: str) -> bool:
