@@ -53,7 +53,8 @@ def service_run(nodes: RemoteNodes, host: RemoteHost) -> str:
     if "MainPID" not in values or values.get("LoadState") == "not-found":
         raise OperationFailed(
             f"{host.name}: systemd has no service {host.service}",
-            "set `service` in the node's inventory entry to the name of the node's systemd unit",
+            f"if the machine has no complete installation, run `logctl node install {host.name} --executable FILE`; "
+            "if the node's systemd unit has another name, set `service` in the node's inventory entry to that name",
         )
     return "" if values["MainPID"] == "0" else f"{values['MainPID']}-{values.get('InvocationID', '')}"
 
