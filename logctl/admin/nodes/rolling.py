@@ -41,6 +41,7 @@ _BLOCKING_HINT: Final = (
     "start the nodes that are down, add replicas to the affected topics, or add --blocking to accept an outage "
     "(dashboard: Allow outage)"
 )
+_RIGHTS_HINT: Final = "the check before a stop needs the rights `describe` and `describe-configs` on the node's topics"
 
 
 class NodeService(Protocol):
@@ -83,6 +84,10 @@ class RollingOptions(NamedTuple):
 # -- what a stop would block -------------------------------------------------------------------------------------------
 
 
+class _Unchecked(str):
+    """A sentence about partitions that the user lacks the rights to check."""
+
+
 def blocked_by(
     node_id: int, topics: Mapping[str, Topic], minimum: Mapping[str, int], silent: Collection[int] = ()
 ) -> list[str]:
@@ -109,7 +114,7 @@ def blocked_by(
         effects.append(f"{_partitions_text(unwritable)} will refuse writes with acks=all")
     if unknown:
         reason = "this user cannot read the topics' min.insync.replicas"
-        effects.append(f"{_partitions_text(unknown)} may refuse writes ({reason})")
+        effects.append(_Unchecked(f"{_partitions_text(unknown)} may refuse writes ({reason})"))
     return effects
 
 
@@ -118,7 +123,7 @@ def _partitions_text(found: Counter[str]) -> str:
 
 
 def _unchecked(hidden: list[str]) -> list[str]:
-    return [f"{hidden_text(len(hidden))} may be unavailable"] if hidden else []
+    return [_Unchecked(f"{hidden_text(len(hidden))} may be unavailable")] if hidden else []
 
 
 def majority_lost(node_id: int, voters: Collection[int], caught_up: Collection[int]) -> list[str]:
@@ -136,7 +141,9 @@ def accepted_effects(effects: Mapping[int, list[str]], blocking: bool, verb: str
     """The effects of each node's stop as warnings. Raises Declined for any, unless `blocking`."""
     sentences = tuple(f"while node {node} {verb}, {text}" for node, found in effects.items() for text in found)
     if sentences and not blocking:
-        raise Declined("; ".join(sentences), _BLOCKING_HINT)
+        texts = (text for found in effects.values() for text in found)
+        hints = dict.fromkeys(_RIGHTS_HINT if isinstance(text, _Unchecked) else _BLOCKING_HINT for text in texts)
+        raise Declined("; ".join(sentences), "; ".join(hints))
     return sentences
 
 

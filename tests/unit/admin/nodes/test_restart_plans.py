@@ -70,6 +70,18 @@ def test_a_topic_whose_settings_cannot_be_read_may_be_blocked() -> None:
     ]
 
 
+@pytest.mark.parametrize(
+    ("minimum", "names_rights", "names_blocking"),
+    [({"a": UNREADABLE}, True, False), ({"a": 3}, False, True), ({"a": UNREADABLE, "b": 3}, True, True)],
+)
+def test_a_check_that_cannot_run_asks_for_rights(minimum, names_rights, names_blocking) -> None:
+    topics = {name: topic(name, (1, 2, 3)) for name in minimum}
+    with pytest.raises(Declined) as raised:
+        RollingFacts(1, minimum).warnings({1: True}, topics, blocking=False)
+    hint = raised.value.hint or ""
+    assert ("describe-configs" in hint, "--blocking" in hint) == (names_rights, names_blocking)
+
+
 def test_a_restart_that_blocks_something_is_refused_unless_that_is_accepted() -> None:
     restart = RestartNodes((node(1),), "/data", RollingFacts(1, {"a": 1}))
     with pytest.raises(
