@@ -6,6 +6,9 @@ A resource's name holds the fingerprint of the certificate that the plan saw, so
 The listeners are probed from the node's own machine: the operator may not reach all of them, and needs no connection to
 a cluster whose certificates have expired.
 
+A new certificate keeps the host names of the present one: clients may still use them, and a running node refuses a
+certificate that drops a name.
+
 logctl's engine reloads a changed keystore, and is not restarted. Apache Kafka does not watch the file, so its nodes get
 a rolling restart. All keystores are written before the first check: with expired certificates there is no quorum until
 a majority is renewed, and a broker without a quorum does not answer.
@@ -170,7 +173,7 @@ class _Renewal(NamedTuple):
         return merge_plans(title, [*plans, Plan(title, steps=tuple(checks))], self.security.cluster_id)
 
     def _write_step(self, node: _RenewedNode) -> Step:
-        hosts = host_names(node.host, node.machine.settings)
+        hosts = list(dict.fromkeys([*host_names(node.host, node.machine.settings), *node.machine.certified_names]))
         arguments: RenewArguments = {
             "node": node.host.name,
             "resource": node.resource.name,

@@ -19,7 +19,7 @@ class MachineSurvey(NamedTuple):
     `cluster_id` and `directory_id` are None until a log directory is formatted. `has_records`: the metadata log is not
     empty, so the cluster has had a controller. `directories`: 'formatted', 'not formatted' or 'missing', by path.
     `owners`: of the data in the formatted directories. `open_modes`: the mode of each formatted directory that all
-    local users can enter."""
+    local users can enter. `certificate`: that of the keystore, in PEM."""
 
     settings_text: str | None = None
     unit_text: str | None = None
@@ -36,6 +36,19 @@ class MachineSurvey(NamedTuple):
     owners: Mapping[str, str] = {}
     open_modes: Mapping[str, str] = {}
     with_lost_and_found: Sequence[str] = ()
+    certificate: str = ""
+
+    @property
+    def certified_names(self) -> tuple[str, ...]:
+        """The hosts that the keystore's certificate is valid for; none if the certificate is missing or damaged."""
+        from cryptography.x509 import load_pem_x509_certificate
+
+        from logctl.security.authority import host_names
+
+        try:
+            return host_names(load_pem_x509_certificate(self.certificate.encode()))
+        except ValueError:
+            return ()
 
     @property
     def is_new(self) -> bool:

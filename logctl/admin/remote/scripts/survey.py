@@ -21,6 +21,15 @@ def values(name: str, text: "str | None") -> "list[str]":
     return [value.strip() for value in re.findall(rf"(?m)^\s*(?:{name})\s*[=:](.*)", text or "")]
 
 
+def certificate_in(keystore: str) -> str:
+    """Return the first certificate, or '' without a readable one. The private key stays on the machine."""
+    try:
+        found = re.search(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----", read(keystore) or "")
+    except OSError:
+        return ""
+    return found[0] if found else ""
+
+
 def owner(path: str) -> str:
     uid = os.stat(path).st_uid
     try:
@@ -32,6 +41,7 @@ def owner(path: str) -> str:
 def main(home: str, settings: str, removed: str, unit: str, keystore: str, truststore: str, *directories: str) -> None:
     report: dict[str, Any] = {"settings_text": read(settings), "unit_text": read(unit), "truststore": read(truststore)}
     report.update(has_keystore=os.path.exists(keystore), has_records=False, has_dynamic_voters=False)
+    report.update(certificate=certificate_in(keystore))
     report.update(units=[os.path.basename(path) for path in glob.glob(glob.escape(home) + "/*.service")])
     report.update(is_decommissioned=report["settings_text"] is None and os.path.exists(removed))
     report.update(cluster_id=None, directory_id=None, directories={}, owners={}, open_modes={}, with_lost_and_found=[])
