@@ -23,7 +23,7 @@ from logctl.admin.remote.install_request import inventory_context
 from logctl.admin.remote.lost_machines import lost_among
 from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.machines import machines_of
-from logctl.admin.remote.node_checks import mistake_text, setting_mistakes
+from logctl.admin.remote.node_checks import mistake_text, setting_mistakes, uncertified
 from logctl.admin.remote.node_files import EngineFlags, directories_in, places_of, start_command, unit_text
 from logctl.admin.remote.node_settings import (
     BOOTSTRAP_SERVERS,
@@ -84,7 +84,9 @@ def drift_view(session: Session, names: Sequence[str], *, must_be_complete: bool
     empty = matching if checked else "nothing was compared: no machine in the inventory has a node_id and a node"
     listed = [_listed_build(name, machine) for name, machine in builds.machines.items()]
     view = DRIFT.view(items, failures, builds=listed)
-    return view._replace(empty=empty, footnotes=[*remedies, *_build_notes(builds)])
+    refusals = (uncertified(hosts[name], machine) for name, machine in found.machines.items())
+    renewals = [refusal.with_hint() for refusal in refusals if refusal]
+    return view._replace(empty=empty, footnotes=[*renewals, *remedies, *_build_notes(builds)])
 
 
 def _compared_with_brokers(

@@ -1,13 +1,16 @@
-"""Finds what a node's engine would refuse or ignore: mistakes in settings, and lost+found in a log directory."""
+"""Finds what a node's engine would refuse or ignore, and what its clients would refuse: mistakes in settings,
+lost+found in a log directory, and a certificate that lacks an advertised name."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from fnmatch import fnmatchcase
+from ipaddress import ip_address
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.file_edits import unit_entries
 from logctl.admin.remote.node_files import EngineFlags, directories_in
-from logctl.admin.remote.node_settings import roles_in
+from logctl.admin.remote.node_settings import advertised_listeners, is_secured, roles_in, tls_listeners
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.common.errors import Declined, UsageError
 from logctl.common.system import shell_words
@@ -30,6 +33,30 @@ def setting_mistakes(
 
 def mistake_text(error: UsageError) -> str:
     return f"{error.message} ({error.hint})" if error.hint else error.message
+
+
+def uncertified(host: RemoteHost, machine: MachineSurvey) -> Declined | None:
+    """Returns the refusal to restart a node whose certificate lacks a host that its settings file advertises."""
+    if not is_secured(machine.settings) or not (certified := list(map(_comparable, machine.certified_names))):
+        return None
+    with_tls = {listener.name for listener in tls_listeners(machine.settings)}
+    # A listener without a host, or with a variable, gets its name only at the start.
+    listeners = advertised_listeners(host._replace(host=""), machine.settings)
+    stated = {item.host for item in listeners if item.name in with_tls and item.host and "${" not in item.host}
+    missing = sorted(name for name in stated if not any(fnmatchcase(_comparable(name), own) for own in certified))
+    if not missing:
+        return None
+    return Declined(
+        f"the certificate of {host.name} is not valid for {', '.join(missing)}, which its settings file advertises",
+        f"run `logctl node renew-certificates {host.name}` before the node restarts",
+    )
+
+
+def _comparable(name: str) -> str:
+    try:
+        return str(ip_address(name))
+    except ValueError:
+        return name.lower()
 
 
 def lost_and_found(host: RemoteHost, machine: MachineSurvey, settings: Mapping[str, str]) -> Declined | None:

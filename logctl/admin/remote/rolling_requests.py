@@ -37,10 +37,13 @@ class RollingTarget(NamedTuple):
     def is_remote(self, session: Session) -> bool:
         return self.ssh or (self.data is None and bool(node_hosts(session.connection_settings.context)))
 
-    def remote(self, session: Session) -> InventoryNodes:
-        from logctl.admin.remote.services import inventory_nodes
+    def remote(self, session: Session, *, checks_certificates: bool = True) -> InventoryNodes:
+        from logctl.admin.remote.services import inventory_nodes, refuse_uncertified
 
-        return inventory_nodes(session, self.nodes, self.options)
+        nodes = inventory_nodes(session, self.nodes, self.options)
+        if checks_certificates:
+            refuse_uncertified(session, nodes)
+        return nodes
 
     def local(self, session: Session) -> RestartNodes:
         if not all(node.isdecimal() for node in self.nodes):
@@ -80,7 +83,7 @@ class RollingRestart(NamedTuple):
         from logctl.admin.remote.expected_change import expected_changes
         from logctl.admin.remote.services import services_restart
 
-        nodes = self.target.remote(session)
+        nodes = self.target.remote(session, checks_certificates=not self.command)  # the command may install new ones
         expected = expected_changes(session, nodes.hosts, self.expect_new) if self.expect_new else None
         return services_restart(nodes, self.command, expected)
 

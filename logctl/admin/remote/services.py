@@ -25,6 +25,7 @@ from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.login_checks import with_way_back
 from logctl.admin.remote.lost_machines import lost_machines
 from logctl.admin.remote.machines import machines_of, observe_each
+from logctl.admin.remote.node_checks import uncertified
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.registration import on_own_machine
 from logctl.admin.remote.survey import decommissioned, not_installed, survey
@@ -207,6 +208,18 @@ def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: boo
     if absent := sorted(facts.members.difference(host.node_id for host in hosts)):
         raise UsageError(f"the inventory has no machine for node {', '.join(map(str, absent))}", hint)
     return [host for host in hosts if host.node_id in facts.members | facts.observers]
+
+
+def refuse_uncertified(session: Session, chosen: InventoryNodes) -> None:
+    """Raise Declined for a node whose certificate lacks an advertised host; with --blocking, only warn."""
+    with machines_of(session) as nodes:
+        machines = survey(nodes, chosen.hosts).machines
+    session.deadline.renew()
+    for host in chosen.hosts:
+        if host.name in machines and (refusal := uncertified(host, machines[host.name])):
+            if not chosen.options.blocking:
+                raise refusal
+            session.cluster.warn_operator(refusal.with_hint())
 
 
 def services_restart(

@@ -1,15 +1,21 @@
 """The host names in the certificate of an installed node."""
 
 import json
+from contextlib import nullcontext
+from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import commands_in, fix_results, offline_session
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.remote import renewal
+from logctl.admin.nodes.rolling import RollingOptions
+from logctl.admin.remote import programs, renewal, services
 from logctl.admin.remote.node_settings import new_settings
+from logctl.admin.remote.rolling_requests import EngineSwitch, RollingRestart, RollingTarget
 from logctl.admin.remote.scripts import survey as survey_script
 from logctl.admin.remote.site_security import SiteSecurity
-from logctl.admin.remote.survey import MachineSurvey
+from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
+from logctl.common.errors import Declined
 from logctl.security.authority import NODES, CertificateAuthority
 
 HOST = RemoteHost("k1", "k1.example", node_id=1)
@@ -41,3 +47,43 @@ def test_a_renewal_keeps_the_names_of_the_present_certificate(machine_with):
 def test_a_renewal_replaces_a_damaged_certificate(machine_with):
     damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----"
     assert renewed_names(machine_with("10.0.0.1")._replace(certificate=damaged)) == ["k1.example"]
+
+
+def resolve(monkeypatch, machine, request=RollingRestart, blocking=False):
+    """Resolve a rolling operation on the machine, and return its warnings."""
+    options, session = RollingOptions(blocking), offline_session()
+    fix_results(
+        monkeypatch, services, inventory_nodes=SimpleNamespace(hosts=(HOST,), options=options), services_restart=None,
+        machines_of=nullcontext(), survey=SiteSurvey({"k1": machine}, {}),
+    )  # fmt: skip
+    fix_results(monkeypatch, programs, replacement=None)
+    request(RollingTarget(("k1",), options, ssh=True)).resolve(session)
+    return session.cluster.warn_operator.call_args_list
+
+
+@pytest.mark.parametrize("request_", [RollingRestart, lambda target: EngineSwitch(target, "logctl")])
+def test_a_restart_needs_a_certificate_for_the_advertised_names(monkeypatch, machine_with, request_):
+    with pytest.raises(Declined, match=r"k1\.example") as raised:
+        resolve(monkeypatch, machine_with("10.0.0.1"), request_)
+    assert commands_in(raised.value.hint) == ["node renew-certificates k1"]
+    assert len(resolve(monkeypatch, machine_with("10.0.0.1"), request_, blocking=True)) == 1
+
+
+def test_a_command_before_the_restart_may_replace_the_certificate(monkeypatch, machine_with):
+    assert not resolve(monkeypatch, machine_with("10.0.0.1"), lambda target: RollingRestart(target, command=("new",)))
+
+
+@pytest.mark.parametrize(
+    ("name", "advertised"),
+    [
+        ("K1.example", "SASL_SSL://k1.EXAMPLE:1"),
+        ("*.example", "SASL_SSL://k1.example:1"),
+        ("::1", "SASL_SSL://[0:0:0:0:0:0:0:1]:1"),
+        ("other", "SASL_SSL://:1"),
+        ("other", "SASL_SSL://${env:HOST}:1"),
+        ("other", "PLAINTEXT://k1.example:1"),
+    ],
+)
+def test_a_name_that_is_covered_unknown_or_without_tls_allows_a_restart(monkeypatch, machine_with, name, advertised):
+    listeners = {"listeners": f"{advertised.partition(':')[0]}://:1", "advertised.listeners": advertised}
+    assert not resolve(monkeypatch, machine_with(name)._replace(settings=SETTINGS | listeners))

@@ -8,9 +8,11 @@ import pytest
 from support.fakes.fixed_results import fix_results, offline_session
 
 from logctl.admin.contexts.contexts import Context
+from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.nodes.overridden_settings import RunningSettings
 from logctl.admin.remote import drift, running_settings
 from logctl.admin.remote.machine_builds import SiteBuilds
+from logctl.admin.remote.node_settings import new_settings
 from logctl.admin.remote.registration import Registrations
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
 from logctl.client.admin.configs import Config, Layer
@@ -30,10 +32,12 @@ def broker(*layers):
 
 @pytest.fixture
 def view(monkeypatch):
-    def compare(brokers, *, rows=(), at="k1", words=(), failures=None, names=(), must_be_complete=False):
+    def compare(
+        brokers, *, rows=(), at="k1", words=(), failures=None, names=(), must_be_complete=False, machine=MACHINE
+    ):
         fix_results(
             monkeypatch, drift, inventory_context=CONTEXT, machines_of=nullcontext(), lost_among={"k2"},
-            survey=SiteSurvey({"k1": MACHINE}, failures or {}), differences=rows, setting_mistakes=(),
+            survey=SiteSurvey({"k1": machine}, failures or {}), differences=rows, setting_mistakes=(),
             site_builds=SiteBuilds({"k1": SimpleNamespace(words=words)}, {}), present_voters=None,
             _build_differences=(), _build_notes=(), _listed_build={}, read_running_settings=RunningSettings(brokers),
         )  # fmt: skip
@@ -69,6 +73,12 @@ def test_a_pending_restart_an_override_and_a_taken_id_are_differences(view, brok
 def test_a_complete_comparison_fails_for_a_running_node_that_is_silent(view, brokers, options, fails):
     assert list(view(brokers, must_be_complete=True, **options).errors) == ["k1"] * fails
     assert not view(brokers, **options).errors
+
+
+def test_a_certificate_that_lacks_an_advertised_name_is_explained(view, monkeypatch):
+    settings = new_settings(RemoteHost("k1", "k1", node_id=1), ["broker"], {}, secure=True)
+    monkeypatch.setattr(MachineSurvey, "certified_names", ("10.0.0.1",))
+    assert "`logctl node renew-certificates k1`" in view({}, machine=MACHINE._replace(settings=settings)).footnotes[0]
 
 
 def test_a_lost_machine_is_an_error_only_if_it_is_named(view):
