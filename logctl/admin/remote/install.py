@@ -42,7 +42,7 @@ from logctl.admin.remote.machines import (
     restore,
     uninstall,
 )
-from logctl.admin.remote.node_checks import lost_and_found
+from logctl.admin.remote.node_checks import installed_flags, lost_and_found
 from logctl.admin.remote.node_files import (
     FILES,
     EngineFlags,
@@ -172,11 +172,11 @@ class InstallNodes(NamedTuple):
     def _flags(self, node: PlannedNode) -> EngineFlags:
         """Return the engine flags of the node's unit. An installed node keeps its engine: only `node switch-engine`
         changes that safely."""
-        command = unit_entries(node.machine.unit_text or "").get("ExecStart")
-        flags = EngineFlags(node.host.engine) if command is None else EngineFlags.in_command(command)
+        installed = installed_flags(node.host, node.machine)
+        flags = installed or EngineFlags(node.host.engine)
         if flags.engine != "apache":
             return flags
-        if command is None and self.kafka_home is None:
+        if installed is None and self.kafka_home is None:
             hint = "unpack Apache Kafka on the machine, and name its folder with --kafka-home DIR"
             raise UsageError(f"{node.host.name} runs Apache Kafka, but --kafka-home was not given", hint)
         return flags._replace(kafka_home=self.kafka_home or flags.kafka_home)

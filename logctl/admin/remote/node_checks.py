@@ -17,12 +17,21 @@ from logctl.common.system import shell_words
 from logctl.local.setting_checks import check_setting_for
 
 
+def installed_flags(host: RemoteHost, machine: MachineSurvey) -> EngineFlags | None:
+    """Returns the engine flags that an installation keeps, or None if the inventory decides. The unit of a
+    decommissioned node counts only if it has the inventory's engine."""
+    command = unit_entries(machine.unit_text or "").get("ExecStart")
+    if command is None:
+        return None
+    flags, is_gone = EngineFlags.in_command(command), machine.is_decommissioned and machine.cluster_id is None
+    return None if is_gone and flags.engine != host.engine else flags
+
+
 def setting_mistakes(
     host: RemoteHost, machine: MachineSurvey, settings: Mapping[str, str], source: str = "the inventory"
 ) -> Iterator[UsageError]:
     """Yields an error for each wrong name or value. An installed node's engine is that of its unit."""
-    command = unit_entries(machine.unit_text or "").get("ExecStart")
-    flags = EngineFlags(host.engine) if command is None else EngineFlags.in_command(command)
+    flags = installed_flags(host, machine) or EngineFlags(host.engine)
     engine = "logctl" if flags.translate else flags.engine
     for name, text in settings.items():
         try:
