@@ -57,6 +57,10 @@ _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
 _WITHOUT: Final = "to delete without a backup, set LOGCTL_BACKUP=off for the command"
 _ANY_POINT: Final = "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
+_RETURNING_SEAL: Final = (
+    "if you create a deleted topic again without a restore, give it its own max.message.bytes and compression.type: "
+    "after its next restart, Apache Kafka can otherwise refuse the new topic's writes too"
+)
 _REOPEN_S: Final = 10.0
 _LOST: Final = "records that arrive after the last save are lost"
 
@@ -139,6 +143,8 @@ def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mappi
         if description_of(cluster, deadline).is_standard:
             effect = RETRIED if honour_closed_topics(cluster, deadline) else FAILED
             yield f"writes to {names} are refused from the last save on, so that no record is lost: {effect}"
+            if effect == FAILED:
+                yield _RETURNING_SEAL
         else:
             yield (
                 f"stop the producers of {names}: if this cluster applies the settings that keep them out, {FAILED}; "

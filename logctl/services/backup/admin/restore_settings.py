@@ -28,8 +28,10 @@ from logctl.admin.restoring.target import creation_defaults
 from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
+from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import now_ms
+from logctl.client.description import description_of
 from logctl.client.positions import offsets_request
 from logctl.client.validation import may_validate
 from logctl.common.errors import AccessDenied, LogctlError
@@ -146,6 +148,9 @@ class SettingsChoice:
             )
             raise error
         margins = margin_settings(facts, values) if self._validates else {}
+        margins = {
+            name: value for name, value in self._seal_covers(values, final).items() if name not in interim
+        } | margins
         if denial := _change_denial(self._session, self._name, interim | margins):
             if not interim:
                 return {}
@@ -155,6 +160,17 @@ class SettingsChoice:
             if not self._refusal({**final, **interim, name: value}):
                 interim[name] = value
         return interim
+
+    def _seal_covers(self, values: Mapping[str, str], final: Mapping[str, str]) -> dict[str, str]:
+        """Return the inherited values of a seal's settings, which the restore sets and later removes.
+
+        A broker of Apache Kafka that restarts can give a new topic the settings of a deleted topic of the same name,
+        unless the metadata log has later records for them. The deleted topic's last settings may have been a seal."""
+        cluster, deadline = self._session.cluster, self._session.deadline
+        is_standard = description_of(cluster, deadline).is_standard
+        if not (self._validates and is_standard) or honour_closed_topics(cluster, deadline):
+            return {}
+        return {name: values[name] for name in SEAL_SETTINGS if name in values and name not in final}
 
     def _limit_warning(self, name: str, limit: str, raised: str | None) -> str:
         sentence = f"{name}={limit} would delete restored records of topic {self._name} at once"

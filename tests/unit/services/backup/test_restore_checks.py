@@ -15,6 +15,7 @@ from logctl.services.backup.admin import (
     restore_advice,
     restore_groups,
     restore_room,
+    restore_settings,
     restore_topic,
 )
 from logctl.services.backup.admin.location import StoreOptions
@@ -191,3 +192,24 @@ def test_a_query_on_a_restored_topic_is_advised_a_start_that_doubles_nothing(
     topics, groups = {"sales": saved_topic(reader, **sales)}, {"sales": [reader.group_id] * sets_offsets}
     [warning] = application_warnings._query_warnings(fixed_session(), None, topics, groups)
     assert set(restarts_in(warning)) == {(reader.id, start), (reader.id, "earliest")}
+
+
+@pytest.mark.parametrize(
+    ("is_logctl", "is_standard", "final", "covered"),
+    [
+        (False, True, {}, {"max.message.bytes": "1000", "compression.type": "producer"}),
+        (False, True, {"compression.type": "lz4"}, {"max.message.bytes": "1000"}),
+        (True, True, {}, {}),
+        (False, False, {}, {}),
+    ],
+)
+def test_a_restore_on_apache_kafka_overwrites_the_seal_of_a_deleted_topic(
+    monkeypatch, is_logctl, is_standard, final, covered
+):
+    defaults = {"max.message.bytes": "1000", "compression.type": "producer"}
+    fix_results(monkeypatch, restore_settings, may_validate=True, honour_closed_topics=is_logctl, _change_denial=None)
+    fix_results(monkeypatch, restore_settings, description_of=SimpleNamespace(is_standard=is_standard))
+    fix_results(monkeypatch, restore_settings, record_facts=None, needed_settings={}, margin_settings={})
+    fix_results(monkeypatch, restore_settings.SettingsChoice, _read_defaults=defaults, _refusal=None)
+    choice = restore_settings.SettingsChoice(fixed_session(), {"name": "t"}, None)
+    assert choice.interim(None, None, final, trims=False) == covered
