@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from functools import cached_property
 from typing import Final
 
 from logctl.admin.acls.acls import list_rules
@@ -17,6 +18,7 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.team.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.topics.seals import closing_of
 from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
@@ -33,7 +35,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
@@ -90,6 +92,14 @@ class BackupSource:
         for name, service in service_topics(self._cluster, self.topics, self._deadline).items():
             self.topics[name]["service"] = service.reason
 
+    @cached_property
+    def _temporary(self) -> TemporarySettings:
+        """The values that moves and compaction triggers have replaced; none if the journal cannot be read."""
+        try:
+            return read_temporary_settings(self._cluster)
+        except (AccessDenied, OperationFailed, UsageError):
+            return TemporarySettings()
+
     def _add(self, topic: Topic, settings: TopicSettings) -> None:
         if any(partition.leader is None for partition in topic.partitions):
             self.give_up(topic.name, "a partition has no leader")
@@ -98,6 +108,10 @@ class BackupSource:
         if marker and not marker.purpose:
             self._sealed_elsewhere.add(topic.name)
         values = unmarked(settings.values, marker)
+        own = {name: value for name, value in values.items() if name in settings.overrides}
+        for replaced in self._temporary.of(topic._replace(configs=own)):
+            if not replaced.is_trim:  # a trim saves the topic before it changes the policy
+                values = {name: value for name, value in {**values, **replaced.own}.items() if value is not None}
         if has_interim_settings(values) or topic.name in self._begun:
             advice = "`logctl cluster health` shows how to finish that restore or give it up"
             if topic.name in self._begun:

@@ -124,3 +124,12 @@ def test_a_killed_trim_leaves_no_retention_limit_and_its_repair_keeps_a_later_va
     logctl("config set --topic @ retention.bytes=5000000 -y")
     logctl(TRIM)
     assert logctl.settings() == OWN | {"retention.bytes": "5000000"}
+
+
+def test_a_backup_saves_the_own_values_in_place_of_a_triggers_values(logctl, tmp_path):
+    kill_with_temporary_settings(logctl, TRIGGER)
+    (store := tmp_path / "store").mkdir()
+    logctl(f"backup create --topic @ --store {store}")
+    logctl("topic delete @ -y")
+    logctl(f"backup restore --topic @ --store {store} -y")
+    assert logctl.settings() == OWN
