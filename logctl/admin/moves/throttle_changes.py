@@ -56,7 +56,22 @@ class RemoveThrottles(NamedTuple):
             if present := [name for name, text in values.items() if text is not None]:
                 changes.append(ChangeSettings(entity, dict.fromkeys(present)))
         nothing = ReadyPlan(Plan(_TITLE, notes=("no replication throttle is set",)))
-        return CombinedOperation(_TITLE, tuple(changes)) if changes else nothing
+        if not changes:
+            return nothing
+        return CombinedOperation(_TITLE, (*changes, *([_RestoreMinimums()] if self.topics is None else [])))
+
+
+class _RestoreMinimums(NamedTuple):
+    """Put back each min.insync.replicas that an ended move has left lowered."""
+
+    def check(self) -> None:
+        """Do nothing, because the operation has no arguments that can be wrong."""
+
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None, resources=(MOVES, CLAIMS))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        return minimum_restoration(snapshot)
 
 
 class RemoveLeftovers(NamedTuple):

@@ -110,3 +110,17 @@ def test_health_names_an_interrupted_reassignment_until_it_is_resumed(run):
 def unfinished_causes(run):
     [cluster] = run("cluster health -o json", None).json["clusters"]
     return [cause for cause in cluster["causes"] if cause["kind"] == "change-abandoned"]
+
+
+def test_clearing_all_throttles_restores_the_minimum_of_an_interrupted_move(run, monkeypatch):
+    def crash(*_):
+        raise Crash
+
+    run("topic create late --replica-assignment 1 --config min.insync.replicas=2")
+    monkeypatch.setattr("logctl.admin.moves.wave_run._WaveRun.__init__", crash)
+    with pytest.raises(Crash):
+        run("topic alter late --replication-factor 3 --throttle 10MiB -y")
+    minimum = "config get --topic late min.insync.replicas"
+    assert run(minimum).out.split() == ["1"]
+    run("reassign throttle clear --all -y")
+    assert run(minimum).out.split() == ["2"]
