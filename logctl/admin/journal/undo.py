@@ -173,8 +173,12 @@ class UndoPlan(NamedTuple):
         gone = nodes_gone(steps)
         obstacles = ((step, undo_obstacle(step, gone)) for step in without_returning_elections(plan, steps))
         hopeless = [(step, reason) for step, reason in obstacles if reason]
-        lost = {resource for step in steps if undo_obstacle(step, gone) for resource in about(plan, step)}
-        kept = [step for step in steps if not lost.intersection(about(plan, step))]
+        lasting = [step for step in steps if undo_obstacle(step, gone)]
+        growing = [step for step in lasting if step.action == "topic.add_partitions"]  # settings can go back
+        lost = {resource for step in lasting if step not in growing for resource in about(plan, step)}
+        kept = [step for step in steps if step not in growing and not lost.intersection(about(plan, step))]
+        grown = {resource for step in growing for resource in about(plan, step)}
+        lost |= grown.difference(*(about(plan, step) for step in kept))
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:
             raise OperationFailed(
@@ -184,7 +188,11 @@ class UndoPlan(NamedTuple):
         if unrecorded and not steps:
             hint = "set the earlier value with `logctl config set`"
             raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(unrecorded)}", hint)
-        changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
+        changes = [
+            _without_partitions(change) if change.resource in grown else change
+            for change in reversed(plan.changes)
+            if change.resource in there - lost
+        ]
         left_out = (
             "; ".join(filter(None, (f'cannot undo "{step.sentence}": {reason}', self._saved_hint([step]))))
             for step, reason in hopeless
@@ -282,6 +290,14 @@ def _restorable(change: Change) -> Change:
         return change
     lost = resource_kind(change.resource.kind).not_restored
     return change._replace(before={name: value for name, value in change.before.items() if name not in lost})
+
+
+def _without_partitions(change: Change) -> Change:
+    """Return a topic's change without its number of partitions."""
+    before, after = (
+        {key: value for key, value in (state or {}).items() if key != "partitions"} for state in change[1:]
+    )
+    return change._replace(before=before, after=after)
 
 
 def _may_have_effect(step: Step, record: StepRecord) -> bool:

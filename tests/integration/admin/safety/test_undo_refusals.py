@@ -65,3 +65,10 @@ def test_a_group_with_a_member_gets_the_reset_that_removes_the_member(logctl, op
         rows, _, reset = error.partition("run: ")[2].partition(" | logctl ")
         assert logctl.run(reset, stdin=shlex.split(rows)[-1].encode()).code == 0
         assert logctl.offsets()[0] == 3
+
+
+def test_the_undo_of_a_growth_with_settings_restores_the_settings(logctl):
+    logctl("config set --topic @ retention.ms=30d -y")
+    logctl("topic alter @ --partitions 5 --config retention.ms=7d -y")
+    assert "cannot undo" in logctl("audit undo last -y").err
+    assert logctl("config get --topic @ retention.ms").out.split()[0] == "2592000000"
