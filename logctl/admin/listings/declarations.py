@@ -13,4 +13,4 @@ SCOPE_COLUMNS: Final = (plain("SCOPE", "scope"), plain("BY", "by"))
 
 def scope_remark(item: Mapping[str, object]) -> str:
     """Return the words that end the report of a new declaration."""
-    return ", for the whole team" if item["scope"] == "cluster" else ""
+    return ", for the whole team" if item["scope"] == "cluster" else ", only for this user on this machine"

@@ -555,6 +555,12 @@ def _lost(evidence: Evidence, backlog: Backlog) -> Cause | None:
     )
 
 
+def _way_to_catch_up(backlog: Backlog) -> str:
+    if not backlog.members:
+        return "start the consumers"
+    return FASTER_CONSUMERS if backlog.is_fully_scaled else "add consumers"
+
+
 def _longer_retention(evidence: Evidence, topic: str) -> list[Remedy]:
     """Return the remedies that raise each limit of a topic that has deleted unread records."""
     if topic in evidence.emergency_limits:
@@ -589,7 +595,7 @@ def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
         f"group {backlog.group}",
         f"Group {backlog.group} may lose unread records",
         f"retention ({limit}) may delete unread records of topic {topic} {when}",
-        hint=f"extend the retention of topic {topic}, then {'add' if backlog.members else 'start the'} consumers",
+        hint=f"extend the retention of topic {topic}, then {_way_to_catch_up(backlog)}",
         effects=_partition_effects([judged for judged in backlog.partitions if judged[0].topic == topic]),
         remedies=remedies,
     )

@@ -33,6 +33,7 @@ LAG_KINDS: Final = (*_STANDING_KINDS, "group-falling-behind", _LOSING)
 """The causes of a group's lag. Together they are one problem of that group."""
 _NEW_STALLS: Final = 2
 """A group that pauses by design stalls at another offset each time. After this many returns, that is flapping too."""
+_LOSS_PAUSE_MS: Final = 2 * 60_000
 _KEPT_SKIPS: Final = 50
 
 Transition = Literal["began", "returned", "worsened", "identified", "ended"]
@@ -45,7 +46,8 @@ class Problem(NamedTuple):
     `skips`: the records whose skip was announced. `new_stalls`: the returns that counted as new problems.
     `title`: as last announced. The end repeats that title, because a repair can change the cause's own title.
     `usual_s`: the wait that a group's habits explained when the cause was first reported.
-    `reported_ms`: the minute of the last round that reported the cause; 0 in the state of an earlier release."""
+    `reported_ms`: the minute of the last round that reported the cause; 0 in the state of an earlier release.
+    `paused_ms`: since when a group whose loss of records was announced has lost no further records."""
 
     cause: Cause
     seen_ms: int
@@ -65,6 +67,7 @@ class Problem(NamedTuple):
     was_losing: bool = False
     usual_s: float = 0.0
     reported_ms: int = 0
+    paused_ms: int | None = None
 
     @property
     def is_open(self) -> bool:
@@ -190,7 +193,19 @@ def _reported(problem: Problem | None, causes: Sequence[Cause], health: WatchRou
         return new._replace(
             is_flapping=True, record=problem.record, new_stalls=problem.new_stalls, usual_s=problem.usual_s
         )
-    return problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False, reported_ms=minute_ms)
+    problem = problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False, reported_ms=minute_ms)
+    return _with_paused_loss(problem, causes, health.now_ms)
+
+
+def _with_paused_loss(problem: Problem, causes: Sequence[Cause], now_ms: int) -> Problem:
+    """Return the problem without its announced loss once that loss has paused, so that a further loss is news."""
+    is_critical = any(cause["severity"] == "critical" for cause in causes)
+    if is_critical or not (problem.was_losing and problem.was_critical):
+        return problem._replace(paused_ms=None)
+    paused_ms = problem.paused_ms or now_ms
+    if now_ms - paused_ms < _LOSS_PAUSE_MS:
+        return problem._replace(paused_ms=paused_ms)
+    return problem._replace(was_critical=False, paused_ms=None)
 
 
 def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound) -> tuple[Problem, Transition | None]:

@@ -234,3 +234,10 @@ def test_a_missing_group_is_deleted_only_if_it_would_be_listed(monkeypatch, is_a
     monkeypatch.setattr(endings, "may_describe", lambda *_: {"fraud": is_allowed})
     evidence = Evidence(SOUND, [], NOW_MS, unread=unread)
     assert endings.deleted_groups(None, evidence, [Problem(STALLED, 1)], None) == deleted
+
+
+def test_a_loss_of_records_is_announced_again_after_a_pause():
+    watch = Watch()
+    assert watch(9, LOSING | CRITICAL) + watch(2, LOSING) + watch(2, LOSING | CRITICAL) == ["began"]
+    assert watch(9, SLOW) == []
+    assert watch(9, LOSING | CRITICAL) == ["worsened"]
