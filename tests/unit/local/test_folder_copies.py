@@ -101,3 +101,10 @@ def test_a_copy_that_was_never_started_is_not_the_original_of_a_moved_folder(liv
     known_folders.remember(shutil.copytree(live, live.with_name("backup")))
     moved = live.rename(live.with_name("moved"))
     assert as_copy(moved) is None
+
+
+def test_a_folder_of_another_cluster_is_not_the_original_of_a_moved_folder(live, old_copy):
+    note_location(live)
+    as_copy(old_copy, gets_new_ports=True).separate()
+    note_location(old_copy)
+    assert as_copy(live.rename(live.with_name("moved"))) is None

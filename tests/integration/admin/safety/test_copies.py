@@ -347,3 +347,19 @@ def test_a_dead_letter_that_a_filter_has_left_out_has_not_gone_back(logctl, fill
     fill(dead_letters(logctl, "4@2 3@3"))
     assert "gone back" not in logctl("record copy @ --to-origin --group @ --skip-superseded -y").err
     assert copied() == [1, 3, 4]
+
+
+def test_the_newest_records_may_all_lie_in_one_partition(logctl, fill):
+    times = {0: (10, 20, 30, 40), 1: (1, 2, 3, 4)}
+    fill([Stored(number, None, b"%d" % at, None, FAILED_MS + at) for number in times for at in times[number]])
+    assert logctl("record consume @ --newest 4").out.split() == ["10", "20", "30", "40"]
+
+
+def test_a_record_that_a_copy_has_skipped_does_not_count_as_copied(logctl, fill, copied):
+    fill([Stored(0, None if row == 1 else b"k%d" % row, b"%d" % row) for row in range(3)])
+    logctl("config set --topic @-out cleanup.policy=compact -y")
+    logctl(f"{COPY} -y", 1)
+    logctl(f"{COPY} --skip-record 0:1 -y")
+    logctl("config set --topic @-out cleanup.policy=delete -y")
+    logctl(f"{COPY} --offsets 0:0-3 --skip-copied -y")
+    assert copied() == [0, 1, 2]

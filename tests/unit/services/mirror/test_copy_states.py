@@ -202,3 +202,19 @@ def test_the_position_of_a_new_target_topic_is_stored_without_a_batch(monkeypatc
     found._log = SimpleNamespace(position=lambda _: CopyPosition(b"s", stored_id, 0, 0))
     found._run_check([part])
     assert (part in found._changed) == is_stored_again
+
+
+def test_a_copy_has_records_if_any_of_its_partitions_has(monkeypatch):
+    def stored(kept):
+        return SimpleNamespace(position=SimpleNamespace(target_offset=kept, target_only=SimpleNamespace(records=kept)))
+
+    partitions = {("orders", 0): stored(0), ("orders", 1): stored(4)}
+    values = SimpleNamespace(catch_up=lambda *_: None, topic="", values=partitions)
+    fix_results(monkeypatch, local_copies, read_control=control(), stored_topics=control().topics)
+    fix_results(monkeypatch, local_copies, NewestValues=values, decode_positions=partitions)
+    monkeypatch.setattr(local_copies, "position_key", lambda partition: partition)
+    monkeypatch.setattr(local_copies, "decode_position", lambda *given: given[-1])
+    monkeypatch.setattr(local_copies, "_has_records", lambda entry: bool(entry.position.target_offset))
+    cluster = fixed_session(ORDERS, listed_topic(control_topic("dr"))).cluster
+    [found] = local_copies.local_copies(cluster, ["orders"], Deadline(60))
+    assert found.topics["orders"][1:] == ({0: 0, 1: 4}, True, 4)

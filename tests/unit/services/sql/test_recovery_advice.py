@@ -237,3 +237,9 @@ def test_an_erased_value_is_followed_through_the_results_of_queries(monkeypatch)
 def test_the_service_advises_a_table_no_restart_that_resets_its_totals(has_state, starts):
     advice = restart_advice(query("sales", "TOTALS"), has_state=has_state)
     assert [start for _, start in restarts_in(advice)] == starts
+
+
+def test_a_join_keeps_the_deleted_rows_of_one_of_its_inputs(monkeypatch):
+    fix_results(monkeypatch, repeated_input, read_definitions=definitions_of(query("SHOPS TOWNS", "NAMES")))
+    [found] = repeated_input.repeat_consequences(plan_with(name="in", topics=["SHOPS"]), fixed_session())
+    assert (found.kind, found.fields["topics"]) == ("sql-deleted-rows-stay", ["SHOPS"])
