@@ -4,7 +4,6 @@ lost+found in a log directory, and a certificate that lacks an advertised name."
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from fnmatch import fnmatchcase
 from ipaddress import ip_address
 
 from logctl.admin.contexts.inventory import RemoteHost
@@ -46,19 +45,24 @@ def mistake_text(error: UsageError) -> str:
 
 def uncertified(host: RemoteHost, machine: MachineSurvey) -> Declined | None:
     """Returns the refusal to restart a node whose certificate lacks a host that its settings file advertises."""
-    if not is_secured(machine.settings) or not (certified := list(map(_comparable, machine.certified_names))):
+    if not is_secured(machine.settings) or not (certified := set(map(_comparable, machine.certified_names))):
         return None
     with_tls = {listener.name for listener in tls_listeners(machine.settings)}
     # A listener without a host, or with a variable, gets its name only at the start.
     listeners = advertised_listeners(host._replace(host=""), machine.settings)
     stated = {item.host for item in listeners if item.name in with_tls and item.host and "${" not in item.host}
-    missing = sorted(name for name in stated if not any(fnmatchcase(_comparable(name), own) for own in certified))
+    missing = sorted(name for name in stated if certified.isdisjoint(_covering(name)))
     if not missing:
         return None
     return Declined(
         f"the certificate of {host.name} is not valid for {', '.join(missing)}, which its settings file advertises",
         f"run `logctl node renew-certificates {host.name}` before the node restarts",
     )
+
+
+def _covering(name: str) -> tuple[str, str]:
+    """Returns the names by which a certificate covers a host. A wildcard stands for the first label only."""
+    return _comparable(name), f"*.{name.lower().partition('.')[2]}"
 
 
 def _comparable(name: str) -> str:
