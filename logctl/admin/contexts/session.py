@@ -20,7 +20,6 @@ from logctl.client.connection.client import Client
 from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import Unreachable
 from logctl.common.files.input_clock import clock_s
 
 __all__ = ["ClusterTarget", "FrontEnd", "Session", "open_session"]
@@ -151,13 +150,6 @@ def session_with(
             )
         try:
             yield session
-        except Unreachable as error:
-            if context and context.nodes and context.cluster_id and "may expect TLS" in (error.hint or ""):
-                from logctl.admin.contexts.contexts import site_folder
-
-                if not os.path.exists(folder := site_folder(context.cluster_id) / "tls"):
-                    error.hint = f"{error.hint}; after `node install --secure`, copy the installer's folder to {folder}"
-            raise
         finally:
             session.close_services()
     met = session.cluster.cluster_id

@@ -1,16 +1,12 @@
-"""Another operator's copy of a site folder, and an inventory without that folder."""
+"""Another operator's copy of a site folder."""
 
 import shutil
 
 import pytest
 
 from logctl.admin.contexts.contexts import Context, site_folder
-from logctl.admin.contexts.session import session_with
-from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
+from logctl.admin.contexts.target import of_context
 from logctl.admin.remote.site_security import SiteSecurity
-from logctl.client.connection.link import Address, _hint_for_early_end
-from logctl.common.errors import Unreachable
-from logctl.security.channel import Access
 
 CONTEXT = Context("site", cluster_id="c", nodes={"k1": {"node_id": 1}})
 
@@ -43,18 +39,3 @@ def test_a_copy_without_a_ca_certificate_uses_that_of_the_original(original):
 def test_a_truststore_that_the_operator_chose_stays(original):
     SiteSecurity("c").login.write_text("ssl.truststore.location=/etc/tls/ca.pem\n")
     assert truststore() == "/etc/tls/ca.pem"
-
-
-@pytest.mark.parametrize(
-    ("context", "hint", "is_named"),
-    [
-        (CONTEXT, _hint_for_early_end(Access()), True),
-        (CONTEXT, "start the cluster", False),
-        (CONTEXT._replace(nodes={}), _hint_for_early_end(Access()), False),
-    ],
-)
-def test_a_missing_site_folder_is_named_if_the_port_may_expect_tls(context, hint, is_named):
-    settings = ConnectionSettings([Address("k1", 9092)], context=context)
-    with pytest.raises(Unreachable) as raised, session_with(settings, ClusterTarget(), 1):
-        raise Unreachable("the broker closed the connection", hint)
-    assert (str(site_folder("c")) in raised.value.hint) == is_named
