@@ -177,6 +177,8 @@ class Plugin(NamedTuple):
     """The module with the `DeletionBackup`."""
     restore_ends: str = ""
     """The module with the `RestoreEnds`."""
+    restoring_actions: tuple[str, ...] = ()
+    """The actions that create a topic from saved records."""
 
 
 @cache

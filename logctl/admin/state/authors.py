@@ -23,10 +23,10 @@ from logctl.admin.journal.declarations import DeclarationStore
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.merged import concerns
+from logctl.admin.plugins import plugins
 from logctl.admin.team.field_values import changed_values, is_same, setting_values
 from logctl.common.errors import UsageError
 
-_RESTORE_ACTION: Final = "backup-topic.restore"
 _RESTORE: Final = "restored settings"
 """Stands for all settings that a topic's last restore did not set."""
 
@@ -155,7 +155,7 @@ class Authors:
             if "interim_configs" in step["arguments"]:
                 topic = step["arguments"].get("topic", {})
                 yield Resource("topic", str(topic.get("name"))), setting_values(topic.get("configs", {}))
-            elif step["action"] == _RESTORE_ACTION:
+            elif any(step["action"] in plugin.restoring_actions for plugin in plugins()):
                 yield from ((Resource("topic", one["name"]), {}) for one in step["about"] if one["kind"] == "topic")
 
     def _sent_changes(self, record: JournalledPlan) -> Iterator[Change]:

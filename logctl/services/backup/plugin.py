@@ -22,4 +22,5 @@ PLUGIN = Plugin(
     consequences={"erasure": ".backup.admin.erased_keys"},
     deletion_backup=".backup.admin.deletions",
     restore_ends=".backup.admin.restore_ledger",
+    restoring_actions=("backup-topic.restore",),
 )
