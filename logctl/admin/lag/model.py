@@ -176,7 +176,7 @@ def _with_allowed_delay(verdict: LagVerdict, entry: PartitionLag, allowed_s: flo
         return LagVerdict(
             "ok", reason, verdict.commit_rate, verdict.produce_rate, still_s=verdict.still_s, progress="delayed"
         )
-    return verdict
+    return verdict._replace(excused_s=0.0)  # the declaration excuses the wait, and no longer a habit
 
 
 def _summed_up(group: GroupLag, verdicts: Sequence[LagVerdict]) -> LagVerdict:

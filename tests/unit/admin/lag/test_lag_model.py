@@ -13,7 +13,8 @@ from logctl.admin.groups.lag_reading import with_losses_checked
 from logctl.admin.groups.stored_offsets import StoredOffset
 from logctl.admin.lag.judge import LagLimits
 from logctl.admin.lag.listing import catch_up_text
-from logctl.admin.lag.model import LagModel
+from logctl.admin.lag.model import LagModel, _with_allowed_delay
+from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import OffsetsByPartition
@@ -328,6 +329,12 @@ def test_a_declared_delay_decides_by_the_oldest_unread_record(members, rate, age
         model.add(at_s, [lag := look(entry, members=members)], age_s * 1000)
     verdict = model.judge(lag).verdict
     assert (verdict.word, verdict.progress) == state
+
+
+def test_a_declared_delay_replaces_the_excuse_of_a_habit():
+    usual = LagVerdict("ok", "as usual", progress="delayed", excused_s=100)
+    declared = _with_allowed_delay(usual, row(0, 0, 5000)._replace(oldest_ms=0), 900, 100_000)
+    assert (declared.word, declared.progress, declared.excused_s) == ("ok", "delayed", 0)
 
 
 @pytest.mark.parametrize(("rewinds", "progress"), [(2, None), (3, "repeating")])
