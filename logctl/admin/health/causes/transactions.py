@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.health.broker_checks import transaction_severity
 from logctl.admin.health.causes.evidence import Evidence, Unexplained
 from logctl.admin.health.causes.model import Cause, Level, Remedy, cause, change_remedy, positional, read_remedy
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.transactions.blocking import BlockingTransaction
 
 _SHOWN: Final = 5
@@ -16,16 +16,19 @@ _NAMED_GROUPS: Final = 20
 
 
 def transaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
-    """The oldest transactions of each kind; the others of that kind are merged into one cause. A transaction
+    """Yield the oldest transactions of each kind; the others of that kind are merged into one cause. A transaction
     that blocks a group is at least a warning."""
-    if not unexplained.take_check("open-transactions"):
-        return
     by_kind: dict[str, list[Cause]] = {}
     blocked: dict[tuple[str, int], list[str]] = {}
     for backlog in evidence.backlogs:
         for entry, verdict in backlog.partitions:
             if verdict.word == "blocked":
                 blocked.setdefault(entry[:2], []).append(backlog.group)
+    if any(finding.check == "open-transactions" and finding.obstacle for finding in evidence.findings):
+        seen = {partition[:2] for transaction in evidence.view.transactions for partition in transaction.partitions}
+        yield from _unseen_causes({place: groups for place, groups in blocked.items() if place not in seen})
+    if not unexplained.take_check("open-transactions"):
+        return
     for transaction in evidence.view.transactions:
         if severity := transaction_severity(transaction, evidence.limits):
             causes = by_kind.setdefault("hanging" if transaction.is_hanging else "open", [])
@@ -37,6 +40,23 @@ def transaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator
         yield from causes[:shown]
         if causes[shown:]:
             yield _merged(causes[shown:])
+
+
+def _unseen_causes(blocked: Mapping[tuple[str, int], Sequence[str]]) -> Iterator[Cause]:
+    """Yield a cause for each topic in which a transaction that this user cannot see blocks groups."""
+    by_topic: dict[str, set[str]] = {}
+    for (topic, _), groups in blocked.items():
+        by_topic.setdefault(topic, set()).update(groups)
+    for topic, names in sorted(by_topic.items()):
+        yield cause(
+            "transaction-open",
+            "warning",
+            f"topic {topic}",
+            f"A transaction blocks consumers of topic {topic}",
+            f"an open transaction holds records back from {with_noun('group', sorted(names), _NAMED_GROUPS)}",
+            hint=f"a user with Read on topic {topic} can see which producer has that transaction open",
+            remedies=[read_remedy("list the transactions", ["txn", "list", "--state", "Ongoing"])],
+        )
 
 
 def _cause(

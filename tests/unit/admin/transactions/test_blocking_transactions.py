@@ -5,16 +5,16 @@ from __future__ import annotations
 from contextlib import contextmanager
 
 import pytest
-from support.fakes.cluster_views import SOUND, causes, commands
+from support.fakes.cluster_views import NOW_MS, SOUND, causes, causes_of, commands
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 from support.sessions import session_of
 
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.groups.lag_figures import PartitionLag
-from logctl.admin.health.causes.evidence import Backlog
+from logctl.admin.health.causes.evidence import Backlog, Evidence
 from logctl.admin.health.checks import find, judge
-from logctl.admin.health.findings import verdict
+from logctl.admin.health.findings import FindingSeverity, HealthFinding, verdict
 from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
 from logctl.admin.transactions.producers import find_hanging
@@ -130,6 +130,21 @@ def test_the_cause_names_the_groups_that_its_transaction_blocks():
         for group, number in (("fraud", 1), ("billing", 1), ("audit", 0))
     ]
     assert causes(view(OPEN), backlogs=backlogs)[0]["effects"][0] == "blocks 2 groups: billing, fraud"
+
+
+def test_groups_that_a_hidden_transaction_blocks_are_a_warning():
+    entry = PartitionLag("orders", 1, 42, -1, "", 0, 42, 99, None)
+    backlogs = [Backlog("billing", 1, ((entry, LagVerdict("blocked", "")),))]
+    refused = HealthFinding(
+        "open-transactions", FindingSeverity.INFO, "", "not permitted", obstacle=AccessDenied("no Read")
+    )
+
+    def warnings(seen):
+        found = causes_of(Evidence(seen, [*judge(seen), refused], NOW_MS, backlogs=backlogs))
+        return [cause["title"] for cause in found if cause["severity"] == "warning"]
+
+    assert warnings(SOUND) == ["A transaction blocks consumers of topic orders"]
+    assert warnings(view(OPEN)) == ["Transaction pay blocks consumers"]
 
 
 def lose_requests(scripted, api):
