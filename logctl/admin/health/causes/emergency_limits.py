@@ -11,6 +11,7 @@ from logctl.admin.health.causes.authors import PlanReader, origin_text, planned_
 from logctl.admin.health.causes.evidence import EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy
 from logctl.admin.health.causes.retention import read_retention
+from logctl.admin.health.causes.settings import duration_setting, size_setting
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 
@@ -87,6 +88,19 @@ def _in_force(limits: EmergencyLimits, rules: RetentionRules) -> EmergencyLimits
     }
     settings = {name: value for name, value in limits.settings.items() if value == str(present[name]) != "-1"}
     return limits._replace(settings=settings) if rules.deletes and settings.keys() - {"segment.bytes"} else None
+
+
+def longer_retention(evidence: Evidence, topic: str) -> list[Remedy]:
+    """Return the remedies that raise each limit of a topic that has deleted unread records."""
+    if topic in evidence.emergency_limits:
+        return restoring_remedies(topic, evidence.emergency_limits[topic])
+    rules, longer = evidence.retention.get(topic), {}
+    if rules and rules.deletes and rules.retention_ms >= 0:
+        longer["retention.ms"] = duration_setting(max(3 * rules.retention_ms, SHORT_RETENTION_MS))
+    if rules and rules.deletes and rules.retention_bytes >= 0:
+        longer["retention.bytes"] = size_setting(3 * rules.retention_bytes)
+    label = f"extend the retention of {topic}"
+    return [change_remedy(label, "config set", topic=[topic], settings=longer)] if longer else []
 
 
 def restoring_remedies(topic: str, limits: EmergencyLimits) -> list[Remedy]:

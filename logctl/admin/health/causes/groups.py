@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
 from logctl.admin.groups.share_listing import given_up_text, latest_given_up
-from logctl.admin.health.causes.emergency_limits import restoring_remedies
+from logctl.admin.health.causes.emergency_limits import longer_retention, restoring_remedies
 from logctl.admin.health.causes.evidence import Backlog, Evidence
 from logctl.admin.health.causes.expiring_offsets import expiring_offsets
 from logctl.admin.health.causes.expiry import expiry_threats
@@ -28,7 +28,7 @@ from logctl.admin.health.causes.model import (
     read_remedy,
     set_aside_remedy,
 )
-from logctl.admin.health.causes.settings import duration_setting, size_setting
+from logctl.admin.health.causes.settings import duration_setting
 from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
 from logctl.admin.lag.words import (
     FASTER_CONSUMERS,
@@ -537,7 +537,7 @@ def _lost(evidence: Evidence, backlog: Backlog) -> Cause | None:
     elif backlog.members:
         hint = "running consumers may still hold these records in memory, and a reset or a restart would discard them; "
         hint, remedies = f"{hint}reset the group to the earliest offset only if its commits have stopped", []
-    extensions = [remedy for topic in numbers for remedy in _longer_retention(evidence, topic)]
+    extensions = [remedy for topic in numbers for remedy in longer_retention(evidence, topic)]
     if extensions and not behind[0][0].is_shared:
         hint += "; extend the retention, or further records are lost while the group is behind"
     return cause(
@@ -559,19 +559,6 @@ def _way_to_catch_up(backlog: Backlog) -> str:
     if not backlog.members:
         return "start the consumers"
     return FASTER_CONSUMERS if backlog.is_fully_scaled else "add consumers"
-
-
-def _longer_retention(evidence: Evidence, topic: str) -> list[Remedy]:
-    """Return the remedies that raise each limit of a topic that has deleted unread records."""
-    if topic in evidence.emergency_limits:
-        return restoring_remedies(topic, evidence.emergency_limits[topic])
-    rules, longer = evidence.retention.get(topic), {}
-    if rules and rules.deletes and rules.retention_ms >= 0:
-        longer["retention.ms"] = duration_setting(max(3 * rules.retention_ms, SHORT_RETENTION_MS))
-    if rules and rules.deletes and rules.retention_bytes >= 0:
-        longer["retention.bytes"] = size_setting(3 * rules.retention_bytes)
-    label = f"extend the retention of {topic}"
-    return [change_remedy(label, "config set", topic=[topic], settings=longer)] if longer else []
 
 
 def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
