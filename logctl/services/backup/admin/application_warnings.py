@@ -11,7 +11,7 @@ from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import with_commands_for
-from logctl.admin.listings.wording import join_names
+from logctl.admin.listings.wording import join_names, with_noun
 from logctl.client.names import RULES_TOPIC
 from logctl.client.service_records import SERVICE_FORMATS, customary_format
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
@@ -130,8 +130,15 @@ def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:
 
 
 def _connector_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[str]:
-    """Yield a warning for each connector in a config topic that names another registry than this cluster's."""
-    connectors, _ = stored_connectors(_newest_values(store, topic))
+    """Yield a warning for the connectors in a config topic that start with a worker, and one for each connector that
+    names another registry than this cluster's."""
+    connectors, halted = stored_connectors(_newest_values(store, topic))
+    if running := [name for name in connectors if name not in halted]:
+        yield (
+            f"the first Connect worker starts {with_noun('connector', running, 10)} at once, with the saved settings, "
+            "so a sink writes to the same external system as before; if the original cluster is still in use, as in "
+            "a drill, start no worker that can reach its external systems"
+        )
     for name, keys, command in registry_changes(connectors, registry_urls(session)):
         yield (
             f"connector {name} keeps the saved schema registry in {join_names(keys, 10)}; to use this cluster's "

@@ -41,8 +41,17 @@ def test_a_restored_connector_that_names_another_registry_gets_the_command(monke
     monkeypatch.setattr(application_warnings, "saved_records", lambda *_: [Mock(key=b"connector-out", value=value)])
     monkeypatch.setattr(application_warnings, "registry_urls", lambda _: ["http://new"])
     session = Mock(target=ClusterTarget(context="new"))
-    [warning] = application_warnings._connector_warnings(session, Mock(), {"partitions": []})
+    _, warning = application_warnings._connector_warnings(session, Mock(), {"partitions": []})
     assert "`logctl connector set out value.converter.schema.registry.url=http://new -C new`" in warning
+
+
+def test_a_restore_names_the_connectors_that_start_with_the_first_worker(monkeypatch):
+    records = [Mock(key=key, value=b'{"properties": {}}') for key in (b"connector-out", b"connector-idle")]
+    records.append(Mock(key=b"target-state-idle", value=b'{"state": "PAUSED"}'))
+    monkeypatch.setattr(application_warnings, "saved_records", lambda *_: records)
+    monkeypatch.setattr(application_warnings, "registry_urls", lambda _: [])
+    [warning] = application_warnings._connector_warnings(Mock(), Mock(), {"partitions": []})
+    assert warning.startswith("the first Connect worker starts connector out at once, with the saved settings")
 
 
 def test_restored_source_offsets_get_the_commands_for_a_new_snapshot(monkeypatch):
