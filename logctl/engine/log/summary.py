@@ -19,11 +19,13 @@ _UNKNOWN: Final = -1
 
 class LogSummary(NamedTuple):
     """`oldest_ms`: the max timestamp of the first batch, so the first segment expires no sooner than that batch; -1
-    where only the open log can decide. `size_bytes`: 0 for a single segment, which retention.bytes never removes."""
+    where only the open log can decide. `size_bytes`: 0 for a single segment, which retention.bytes never removes.
+    `is_blank`: the folder holds one empty segment, and no file that is left to remove."""
 
     segment_count: int
     oldest_ms: int = _UNKNOWN
     size_bytes: int = 0
+    is_blank: bool = False
 
     def may_expire(self, config: LogConfig, now_ms: int) -> bool:
         """Whether retention may remove something."""
@@ -40,5 +42,5 @@ def summarize(disk: Disk, path: str, start_offset: int) -> LogSummary:
     paths = [f"{path}/{base:020d}.log" for base in bases]
     first = disk.open(paths[0]).pread(HEADER_BYTES, 0)
     if len(first) < HEADER_BYTES or (header := read_header(first)).magic != MAGIC:
-        return LogSummary(len(bases))
+        return LogSummary(len(bases), is_blank=len(bases) == 1 and not first)
     return LogSummary(len(bases), header.max_timestamp, sum(map(disk.file_size, paths)) if len(paths) > 1 else 0)

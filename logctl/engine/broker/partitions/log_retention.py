@@ -1,6 +1,7 @@
 """Retention of all logs of a node, a portion of them in each tick, and the delayed removal of segment files.
 
-A log that is not open is opened only when its summary (`log/summary.py`) shows that something may have expired.
+A log that is not open is opened only when its summary (`log/summary.py`) shows that something may have expired,
+or that files of deleted records are left.
 
 In a full log directory no record arrives that would roll an active segment. Retention rolls the large ones there, so
 that they can be compacted, uploaded, or deleted, and those whose records are all below the log start offset.
@@ -110,13 +111,20 @@ class LogRetention:
             log = replica.log
             return not log.notes and not log.truncation.has_restored_segments and not log.retention.is_due(wall_ms)
         if replica.summary is None:
-            return not self.may_have_records(replica)
-        return not replica.summary.may_expire(self._loader.config(replica.topic), wall_ms)
+            return not self.may_have_records(replica) and not self._was_emptied(replica)
+        return not self._needs_its_log(replica, wall_ms)
 
     def _needs_its_log(self, replica: Replica, wall_ms: int) -> bool:
         if not self.may_have_records(replica):
-            return False
+            return self._was_emptied(replica) and not self.summary(replica).is_blank
         return replica.awake or self.summary(replica).may_expire(self._loader.config(replica.topic), wall_ms)
+
+    def _was_emptied(self, replica: Replica) -> bool:
+        """Return whether a log without records has had records, so that its folder may still hold their files."""
+        if replica.removed or replica.fenced:
+            return False
+        location = self._locations[replica.topic, replica.partition]
+        return bool(location.directory.start_offset(location.place))
 
     def summary(self, replica: Replica) -> LogSummary:
         """Of a log that is not open."""

@@ -17,6 +17,7 @@ from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.log.segment import OpenFiles
 from logctl.engine.log.summary import summarize
+from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 
 TOPIC = 2
 BARE = {"partition.metadata", "leader-epoch-checkpoint", "00000000000000000000.log"}
@@ -81,6 +82,26 @@ def test_retention_opens_a_log_only_when_its_first_batch_has_expired(tmp_path: P
     node.pass_time(300_000)
     assert is_open(node)
     assert node.broker.replicas.get("orders", 0).log.start_offset == 1
+
+
+@pytest.mark.parametrize(("end_offset", "is_renamed"), [(1, True), (2, True), (2, False)])
+def test_the_files_of_a_log_that_was_emptied_before_a_restart_are_removed(tmp_path, end_offset, is_renamed):
+    node = Assembled(tmp_path)
+    create(node, "orders", **{"file.delete.delay.ms": "400000"})
+    produce(node, b"a")
+    node.broker.replicas.get("orders", 0).log.appender.roll(NOW)
+    if end_offset == 2:
+        produce(node, b"b")
+    node.ask(DeleteRecordsRequest([DeleteRecordsTopic("orders", [DeleteRecordsPartition(0, end_offset)])], 1000), 2)
+    node.pass_time(300_000 if is_renamed else 0)
+    node.restart()
+    assert f"00000000000000000000.log{'.deleted' * is_renamed}" in names(node.log_dir / "orders-0")
+    for _ in range(3):
+        node.pass_time(300_000)
+    assert {name for name in names(node.log_dir / "orders-0") if ".log" in name} == {"00000000000000000001.log"}
+    node.restart()
+    node.pass_time(300_000)
+    assert is_open(node) == (end_offset == 2)  # a full volume needs the roll of an active segment with deleted records
 
 
 def test_a_summary_shows_every_reason_for_retention(tmp_path: Path) -> None:
