@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, Progressed, RunningAction
@@ -33,6 +33,7 @@ from logctl.local.local_cluster import load_layout
 from logctl.local.node_faults import full_volume
 from logctl.local.reporter import Reporter, ShowLine
 from logctl.local.start_flags import StartFlags
+from logctl.local.volumes import check_volumes
 
 _KIND: Final = "process"
 _RUNNING: Final = {"state": "running"}
@@ -42,6 +43,7 @@ _METADATA_S: Final = 2.0
 class StartArguments(TypedDict):
     cluster_id: str | None
     nodes: list[dict[str, Any]]  # node_id and log_dir
+    without_volume: NotRequired[bool]  # the plan has warned of a volume that is not mounted
 
 
 class StartRequest(NamedTuple):
@@ -108,7 +110,10 @@ def _plan(chosen: Sequence[LocalNode], warnings: tuple[str, ...], wants: Snapsho
     cluster_id = chosen[0].cluster_id
     if not changes:
         return Plan(title, notes=tuple(notes), cluster_id=cluster_id, wants=wants)
-    step = Step(start_nodes.name, "; ".join(actions), StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE)
+    arguments, risk = StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE
+    if unmounted := check_volumes(Path(chosen[0].log_dir).parent, yes=True):
+        arguments["without_volume"], risk, warnings = True, Risk.DISRUPTIVE, (unmounted, *warnings)
+    step = Step(start_nodes.name, "; ".join(actions), arguments, risk)
     return Plan(title, tuple(changes), (step,), tuple(notes), warnings, cluster_id, wants)
 
 
@@ -159,11 +164,12 @@ class _Starter(threading.Thread, Reporter):
     The thread ends with the command, so the constructor returns, or passes Ctrl-C on, only once the node has a process.
     """
 
-    def __init__(self, folder: Path, node_id: int, timeout_s: float) -> None:
+    def __init__(self, folder: Path, node_id: int, timeout_s: float, *, without_volume: bool = False) -> None:
         import ssl  # noqa: F401 - before the engine, which hides ssl from all threads while it imports asyncio
 
         super().__init__(name=f"start of node {node_id}", daemon=True)
         self._folder, self._node_id, self._timeout_s = folder, node_id, max(1.0, timeout_s)
+        self._without_volume = without_volume
         self._error: Exception | None = None
         self._has_process = threading.Event()
         try:
@@ -178,7 +184,7 @@ class _Starter(threading.Thread, Reporter):
         return super().progress()
 
     def run(self) -> None:
-        flags = StartFlags(node_id=self._node_id, detach=True, timeout_s=self._timeout_s)
+        flags = StartFlags(node_id=self._node_id, detach=True, timeout_s=self._timeout_s, yes=self._without_volume)
         try:
             start_folder(self._folder, flags, self)
         except Exception as error:
@@ -207,7 +213,8 @@ def start_node(folder: Path, node_id: int, timeout_s: float) -> None:
 def start_nodes(session: Session, arguments: StartArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of the step."""
     nodes = [_planned_node(entry, arguments["cluster_id"]) for entry in arguments["nodes"]]
-    return {} if dry else _starting(session.cluster, nodes, session.deadline)
+    without_volume = arguments.get("without_volume", False)
+    return {} if dry else _starting(session.cluster, nodes, session.deadline, without_volume)
 
 
 def _planned_node(entry: Mapping[str, Any], cluster_id: str | None) -> LocalNode:
@@ -219,8 +226,8 @@ def _planned_node(entry: Mapping[str, Any], cluster_id: str | None) -> LocalNode
     return node
 
 
-def _starting(cluster: Cluster, nodes: Sequence[LocalNode], deadline: Deadline) -> RunningAction:
-    starters = {node.node_id: _launch(node, deadline) for node in nodes}
+def _starting(cluster: Cluster, nodes: Sequence[LocalNode], deadline: Deadline, without_volume: bool) -> RunningAction:
+    starters = {node.node_id: _launch(node, deadline, without_volume) for node in nodes}
     outcomes: dict[Resource, LogctlError | None] = {}
     pending, backoff = list(nodes), Backoff()
     while pending:
@@ -246,14 +253,15 @@ def _starting(cluster: Cluster, nodes: Sequence[LocalNode], deadline: Deadline) 
     return outcomes
 
 
-def _launch(node: LocalNode, deadline: Deadline) -> _Starter | None:
+def _launch(node: LocalNode, deadline: Deadline, without_volume: bool) -> _Starter | None:
     """None for a node that has a process already."""
     if node.state == "stopping":
         local_nodes.wait_for_end(node, deadline.left_s)
     elif node.pid is not None:
         resume(node)
         return None
-    return _Starter(Path(node.log_dir).parent, node.node_id, deadline.left_s + _METADATA_S)
+    timeout_s = deadline.left_s + _METADATA_S
+    return _Starter(Path(node.log_dir).parent, node.node_id, timeout_s, without_volume=without_volume)
 
 
 def resume(node: LocalNode) -> None:

@@ -2,10 +2,15 @@
 
 import os
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from logctl.admin.changes.operation import Risk
+from logctl.admin.nodes import start
+from logctl.client.deadline import Deadline
 from logctl.common.errors import Declined
+from logctl.common.node_description import LocalNode
 from logctl.local.volumes import check_volumes, note_volumes
 
 
@@ -40,3 +45,22 @@ def test_a_deleted_log_directory_of_the_root_volume_is_no_reason_to_refuse(folde
     note_volumes(folder)
     (folder / "node-1").rmdir()
     assert check_volumes(folder, yes=False) == ""
+
+
+@pytest.mark.parametrize("is_mounted", [True, False])
+def test_node_start_asks_before_a_start_without_the_volume(folder, mounts, monkeypatch, is_mounted):
+    mounts.add(folder / "node-1")
+    note_volumes(folder)
+    if not is_mounted:
+        mounts.clear()
+    node = LocalNode(1, "shop", str(folder / "node-1"), start.EMPTIED)
+    snapshot = Mock(states={start._resource(1, node.log_dir): {"state": "down"}})
+    plan = start._plan([node], (), Mock(), snapshot)
+    [step] = plan.steps
+    assert (step.risk, len(plan.warnings)) == ((Risk.SAFE, 0) if is_mounted else (Risk.DISRUPTIVE, 1))
+
+    started = []
+    monkeypatch.setattr(start, "_planned_node", lambda *_: node)
+    monkeypatch.setattr(start, "start_folder", lambda _folder, flags, _reporter: started.append(flags.yes))
+    next(start.start_nodes.function(Mock(deadline=Deadline(30)), step.arguments, False))
+    assert started == [not is_mounted]
