@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from logctl.common.errors import UsageError
 from logctl.common.shorthands import SHORTHANDS
 from logctl.engine.config import catalogue
@@ -9,10 +11,18 @@ from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import PLUGIN_PREFIXES, Settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 
+_LEAST_REQUEST_BYTES: Final = 4096
+"""The fetch request of a follower with a hundred partitions is about as large."""
+
 
 def check_setting_for(engine: str, name: str, text: str, place: str) -> None:
     """Raises UsageError for a wrong name or value. Only the node can check a value from a config provider."""
     entry = ConfigFileEntry(name, text, place)
+    if name == "socket.request.max.bytes" and text.strip().isdecimal() and int(text) < _LEAST_REQUEST_BYTES:
+        raise UsageError(
+            f"{place}: with {name}={text}, the node would refuse the requests of other nodes",
+            f"give the value in bytes, at least {_LEAST_REQUEST_BYTES}; the default is 104857600 (100 MiB)",
+        )
     if engine != "apache":
         Settings.check_alone(entry)
         return
