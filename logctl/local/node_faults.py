@@ -16,7 +16,7 @@ _FULL_BYTES: Final = 256 << 20
 _TAIL_BYTES: Final = 32 << 10
 _SHOWN_CHARACTERS: Final = 200
 _ERROR: Final = re.compile(r"(?:error:|\S+Z (?:failed|disk) |\[[^]]*\] (?:ERROR|FATAL))\s*(.+)")
-_READY: Final = re.compile(r"\S+Z ready |.*Kafka Server started")
+_READY: Final = re.compile(r"\S+Z ready |\S+Z disk .* accepts producers' records again|.*Kafka Server started")
 
 
 class NodeFault(NamedTuple):
@@ -71,8 +71,8 @@ def _last_error(log: str) -> str:
 def last_error_in(log: str) -> str:
     """The last error since the node was last ready, in the text of a log of either engine; empty without an error."""
     for line in reversed(log.splitlines()):
-        if error := _ERROR.match(line):
-            return error[1][:_SHOWN_CHARACTERS]
         if _READY.match(line):
             break
+        if error := _ERROR.match(line):
+            return error[1][:_SHOWN_CHARACTERS]
     return ""

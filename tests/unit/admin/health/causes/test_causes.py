@@ -89,6 +89,7 @@ def test_a_dead_broker_names_its_full_volume():
         ("2026-01-01T00:00:00Z ready  Ready\n2026-01-01T00:00:01Z failed  No space\n", ["No space"]),
         ("2026-01-01T00:00:00Z failed  Old\n2026-01-01T00:00:01Z ready  Ready\n", []),
         ("[2026-01-01 00:00:00,000] ERROR Shutdown broker\n\tat kafka.Kafka\n", ["Shutdown broker"]),
+        ("0Z disk  The disk is full\n1Z disk  The log directory d accepts producers' records again\n", []),
     ],
 )
 def test_the_last_error_of_a_dead_node_is_that_since_it_was_ready(tmp_path, log, errors_found):
