@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from itertools import pairwise
 from typing import Final
 
@@ -18,6 +19,10 @@ _TYPOGRAPHIC_QUOTE: Final = re.compile("[\u2018-\u201f]")
 _LONGEST_MESSAGE: Final = 600
 _TOPIC_NAME: Final = re.compile(r"(?a)(?=[\w.-]*[A-Za-z])\w(?:[\w.]|-(?!-))*+(?!\s*\()")
 _RESERVED_WORDS: Final = "SELECT list(keyword_name) FROM duckdb_keywords() WHERE keyword_category = 'reserved'"
+_NO_COLUMN_NAMES: Final = (
+    "SELECT list(keyword_name) FROM duckdb_keywords() WHERE keyword_category IN ('reserved', 'type_function')"
+)
+_BEFORE_A_COLUMN: Final = frozenset(("(", ",", "SELECT", "DISTINCT", "WHERE", "BY", "AND", "OR", "ON"))
 
 
 def adhoc_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
@@ -44,7 +49,27 @@ def adhoc_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
 
 
 def quoting_hints(database: duckdb.DuckDBPyConnection, select: str) -> list[str]:
-    """Return hints for the names after FROM and JOIN that SQL takes only in quotes."""
+    """Return hints for the names of topics and columns that SQL takes only in quotes."""
+    return _topic_hints(database, select) or _column_hints(database, select)
+
+
+def _column_hints(database: duckdb.DuckDBPyConnection, select: str) -> list[str]:
+    """Return a hint for each keyword that stands in a column's place, if the query parses with the word in quotes."""
+    [(keywords,)] = database.execute(_NO_COLUMN_NAMES).fetchall()
+    starts: dict[str, list[int]] = {}
+    for before, token in pairwise(lexemes(select)):
+        if before.text.upper() in _BEFORE_A_COLUMN and token.text.lower() in keywords:
+            starts.setdefault(token.text, []).append(token.start)
+    hints = []
+    for word, places in starts.items():
+        cuts = zip([0, *(start + len(word) for start in places)], [*places, len(select)], strict=True)
+        with suppress(duckdb.Error):
+            database.extract_statements(f'"{word}"'.join(select[start:end] for start, end in cuts))
+            hints.append(f'{word} is a keyword of SQL; write a column of that name in double quotes: "{word}"')
+    return hints
+
+
+def _topic_hints(database: duckdb.DuckDBPyConnection, select: str) -> list[str]:
     [(reserved,)] = database.execute(_RESERVED_WORDS).fetchall()
     starts = [after.start for token, after in pairwise(lexemes(select)) if token.text.upper() in ("FROM", "JOIN")]
     names = [name[0] for start in starts if (name := _TOPIC_NAME.match(select, start))]
