@@ -39,7 +39,7 @@ def result_changes(
         is_copy = earlier is not None and known is None and topic_id is not None
         if is_copy and not gone and not keeps_all and "delete" in policy and query.sink.kind == "TABLE":
             yield (
-                f"topic {topic} is a copy, and lacks any records that had expired in its original, so {sink} may lose "
+                f"topic {topic} was copied or restored; if records had expired before that copy, {sink} may lose "
                 "results for good"
             )
         if "compact" in policy and topic in streams:
