@@ -163,7 +163,7 @@ def list_offsets(
     Markers and aborted records count as records here; `time_search.py` passes over them.
 
     Moved leaders are followed, and a partition without one is given a few seconds to get it. Raises OperationFailed for
-    a partition without an answer.
+    a partition without an answer, and after those seconds for a topic that does not exist.
     """
     found: dict[TopicPartition, int] = {}
     trouble: dict[TopicPartition, int] = {}
@@ -191,7 +191,10 @@ def list_offsets(
                 for error in gathered.missing.values():
                     raise error
             raise _unresolved(missing[0], trouble)
-        cluster.refresh(deadline, {topic for topic, _ in missing})
+        described = cluster.refresh(deadline, {topic for topic, _ in missing}).topics
+        unknown = {topic.name for topic in described if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION}
+        if patience.expired and (deleted := [partition for partition in missing if partition[0] in unknown]):
+            raise _unresolved(deleted[0], trouble)
 
 
 def offsets_request(

@@ -12,12 +12,13 @@ from logctl.admin.contexts.session import Session
 from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import PartitionUnreadable, Portion, PositionMoved, SpanReader
 from logctl.client.positions import TopicPartition
-from logctl.common.errors import Cancelled
+from logctl.client.routing import Metadata
+from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.backup.admin.source import BackupSource
 from logctl.services.backup.model.points import Extent, SavedPartition
 from logctl.services.backup.model.store import BackupStore, data_key
 from logctl.wire.checksum import crc32c
-from logctl.wire.errors import WireError
+from logctl.wire.errors import UNKNOWN_TOPIC_OR_PARTITION, WireError
 from logctl.wire.records import check_batch, is_other_batch
 
 _FETCH_BYTES: Final = 3584 << 10
@@ -37,9 +38,23 @@ def keep_going(session: Session) -> None:
     session.deadline.renew()
 
 
+class _TopicDeleted(OperationFailed):
+    """The topic was deleted while it was read."""
+
+
+class _BackupReader(SpanReader):
+    """Gives a deleted topic up at once, so that the other topics are still saved."""
+
+    def _on_metadata(self, metadata: Metadata) -> None:
+        unknown = {topic.name for topic in metadata.topics if topic.error_code == UNKNOWN_TOPIC_OR_PARTITION}
+        for cursor in self._cursors.values():
+            if cursor.partition[0] in unknown and not cursor.finished:
+                self._give_up(cursor, _TopicDeleted(f"topic {cursor.partition[0]} was deleted"))
+
+
 def _reader(session: Session, spans: Spans, partition_bytes: int) -> SpanReader:
     options = FetchOptions(_FETCH_BYTES, partition_bytes, 100, committed=True)
-    reader = SpanReader(session.cluster, options, session.timeout_s, skips_unreadable=True)
+    reader = _BackupReader(session.cluster, options, session.timeout_s, skips_unreadable=True)
     reader.on_turn = lambda: keep_going(session)
     reader.add(spans)
     return reader
@@ -87,7 +102,11 @@ class RecordCopy:
                 sentence = f"records were deleted before they were saved: {event.sentence}"
                 source.gaps.append((event.place, event.offset, sentence))
             elif isinstance(event, PartitionUnreadable):
-                if event.place[0] in source.topics:
+                if event.place[0] not in source.topics:
+                    continue
+                if isinstance(event.error, _TopicDeleted):
+                    source.give_up_deleted(event.place[0])
+                else:
                     source.give_up(event.place[0], event.error.with_hint())
             elif not isinstance(event, Portion):
                 self._session.front_end.warn(event.sentence)

@@ -35,7 +35,8 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.client.service_records import customary_format
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
@@ -87,8 +88,10 @@ class BackupSource:
             described = snapshot.failures.get(name) or settings.get(name)
             if isinstance(described, TopicSettings):
                 self._add(snapshot.topics[name], copies.real_settings(snapshot.topics[name], described))
+            elif described is None or described.kafka_name == "UNKNOWN_TOPIC_OR_PARTITION":
+                self.give_up_deleted(name)
             else:
-                self.give_up(name, described.message if described else "the topic was deleted meanwhile")
+                self.give_up(name, described.message)
         for name, service in service_topics(self._cluster, self.topics, self._deadline).items():
             self.topics[name]["service"] = service.reason
 
@@ -142,6 +145,16 @@ class BackupSource:
         self.topics.pop(topic, None)
         self.failures.append(f"topic {topic} is not saved: {reason}")
 
+    def give_up_deleted(self, topic: str) -> None:
+        """Leave out a topic that was deleted during the run. The changelog of a SQL query does not make the point
+        incomplete, because the SQL service deletes a changelog when no query needs it."""
+        known = customary_format(topic)
+        if known and known.role == "sql changelog":
+            self.topics.pop(topic, None)
+            self.warnings.append(f"topic {topic} is not saved: this changelog of a SQL query was deleted meanwhile")
+        else:
+            self.give_up(topic, "the topic was deleted meanwhile")
+
     def read_groups(self) -> None:
         """Add the groups' offsets to the topics. Call this before `read_ranges`: the point then has what a group wrote
         before its commit."""
@@ -184,12 +197,26 @@ class BackupSource:
     def read_ranges(self, patience_s: float) -> tuple[dict[TopicPartition, Range], dict[TopicPartition, int]]:
         """Return the committed range of each partition, after a wait for the transactions that are open now, and the
         end of each partition that such a transaction still holds back."""
-        cluster, deadline = self._cluster, self._deadline
-        deadline.renew()
-        described = cluster.refresh(deadline, list(self.topics)).topics
+        self._drop_deleted()
+        while True:
+            try:
+                return self._stable_ranges(patience_s)
+            except LogctlError as error:
+                if isinstance(error, Cancelled | Unreachable) or not self._drop_deleted():
+                    raise
+
+    def _drop_deleted(self) -> bool:
+        """Give up the topics that were deleted since the run began, and return whether there were any."""
+        self._deadline.renew()
+        described = self._cluster.refresh(self._deadline, list(self.topics)).topics
         ids = {topic.name: uuid_text(topic.topic_id) for topic in described if not topic.error_code}
-        for name in [name for name, topic in self.topics.items() if ids.get(name) != topic["id"]]:
-            self.give_up(name, "the topic was deleted meanwhile")
+        deleted = [name for name, topic in self.topics.items() if ids.get(name) != topic["id"]]
+        for name in deleted:
+            self.give_up_deleted(name)
+        return bool(deleted)
+
+    def _stable_ranges(self, patience_s: float) -> tuple[dict[TopicPartition, Range], dict[TopicPartition, int]]:
+        cluster, deadline = self._cluster, self._deadline
         places = [(name, number) for name, topic in self.topics.items() for number in range(len(topic["partitions"]))]
         written = ranges(cluster, places, False, deadline)
         patience, backoff = deadline.at_most(patience_s), Backoff()
