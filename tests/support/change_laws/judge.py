@@ -105,6 +105,7 @@ class Judge:
         undone = self.apply(operator, line, plan, crash_after)
         named = {resource_of(change) for change in plan["changes"]}
         changed = differences(applied.before, applied.after)
+        changed = [fact for fact in changed if is_promised or not _is_lasting_growth(fact, plan)]
         self._expect_restored(applied.before, [fact for fact in changed if is_promised or fact[:2] in named])
         return undone
 
@@ -146,6 +147,12 @@ class Judge:
             for fact in differences(expected, self.state)
         ]
         _require(law, not wrong, "\n".join(wrong))
+
+
+def _is_lasting_growth(fact, undo):
+    """Return whether the fact is the partition count of a topic of which the undo states only other fields."""
+    states = (change["after"] for change in undo["changes"] if resource_of(change) == fact[:2])
+    return fact.field == "partitions" and any(state is not None and "partitions" not in state for state in states)
 
 
 def is_reversible(plan):
