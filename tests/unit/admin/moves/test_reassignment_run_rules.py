@@ -187,7 +187,9 @@ def test_clearing_some_topics_keeps_the_rate_of_all_brokers(monkeypatch, topics,
         throttle_settings={ONE: rates("5"), TWO: rates()},
     )
     operation = throttle_changes.RemoveThrottles(topics).resolve(offline_session(refresh=lambda *_: Mock(topics=[])))
-    assert [change.entity for change in operation.operations] == cleared
+    minimums = [throttle_changes._RestoreMinimums()] if topics is None else []
+    assert [change.entity for change in operation.operations[: len(cleared)]] == cleared
+    assert list(operation.operations[len(cleared) :]) == minimums
 
 
 @pytest.mark.parametrize(("is_needed", "brokers"), [(True, ["4"]), (False, ["1", "2"])])

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.health.causes import groups
+from logctl.admin.health.causes.emergency_limits import longer_retention
 from logctl.admin.health.causes.disk_remedies import is_receiving_replicas
 from logctl.admin.health.causes.evidence import RetentionRules
 from logctl.admin.lag.verdict import LagVerdict
@@ -31,7 +32,7 @@ def test_a_volume_receives_a_moved_replica_unless_another_directory_has_it(addin
 )
 def test_a_longer_retention_never_sets_a_limit_that_the_topic_lacks(rules, raised):
     evidence = SimpleNamespace(emergency_limits={}, retention={"t": RetentionRules(**{"deletes": True} | rules)})
-    remedies = str(groups._longer_retention(evidence, "t"))
+    remedies = str(longer_retention(evidence, "t"))
     assert [name for name in ("retention.ms", "retention.bytes") if name in remedies] == raised
 
 
