@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.health.causes import groups
-from logctl.admin.health.causes.emergency_limits import longer_retention
 from logctl.admin.health.causes.disk_remedies import is_receiving_replicas
+from logctl.admin.health.causes.emergency_limits import longer_retention
 from logctl.admin.health.causes.evidence import RetentionRules
 from logctl.admin.lag.verdict import LagVerdict
 
