@@ -147,7 +147,7 @@ def test_the_plan_keeps_within_a_cap_on_retention(site, monkeypatch, days, age_d
             line += f" {option}"
         [step] = site(line).json["steps"]
     assert int(step["arguments"]["topic"]["configs"]["retention.ms"]) // DAY_MS == (final_days or days)
-    assert step["arguments"]["interim_configs"] == {}
+    assert step["arguments"]["interim_configs"] == {"compression.type": "producer", "max.message.bytes": "1048588"}
 
 
 @ONE_NODE
