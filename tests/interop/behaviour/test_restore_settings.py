@@ -189,7 +189,7 @@ def test_lost_records_fail_the_restore_although_the_settings_look_right(site):
 def test_the_store_shows_other_machines_an_unfinished_restore(site, tmp_path):
     site.lose("cleanup.policy=compact", "max.message.bytes=800", age_ms=400 * DAY_MS)
     site.crash()
-    assert site.settings() == site.saved[0]
+    assert site.settings() == {**site.saved[0], "compression.type": "producer"}  # an interim value, but no sign
     assert "unfinished restore" in site(site.save, machine="job").err
     with patch.object(RestoreLedger, "unfinished_among", return_value=[]):  # a job of release 0.6.0
         site(site.save, machine="job")
