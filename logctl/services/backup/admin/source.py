@@ -35,7 +35,6 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.client.service_records import customary_format
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
@@ -43,6 +42,7 @@ from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.registry.plugin import REGISTRY
+from logctl.services.sql.model.status import CHANGELOG_PREFIX
 from logctl.wire.closed_topics import SEAL_SETTINGS
 from logctl.wire.primitives import uuid_text
 
@@ -148,8 +148,7 @@ class BackupSource:
     def give_up_deleted(self, topic: str) -> None:
         """Leave out a topic that was deleted during the run. The changelog of a SQL query does not make the point
         incomplete, because the SQL service deletes a changelog when no query needs it."""
-        known = customary_format(topic)
-        if known and known.role == "sql changelog":
+        if topic.startswith(CHANGELOG_PREFIX):
             self.topics.pop(topic, None)
             self.warnings.append(f"topic {topic} is not saved: this changelog of a SQL query was deleted meanwhile")
         else:
