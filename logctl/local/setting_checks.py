@@ -12,7 +12,7 @@ from logctl.engine.config.settings import PLUGIN_PREFIXES, Settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 
 _LEAST_REQUEST_BYTES: Final = 4096
-"""The fetch request of a follower with a hundred partitions is about as large."""
+"""A lower value is taken for a mistake in the unit. A large cluster can need more."""
 
 
 def check_setting_for(engine: str, name: str, text: str, place: str) -> None:
