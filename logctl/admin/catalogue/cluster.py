@@ -181,7 +181,7 @@ class FailLevel(StrEnum):
 
 @read(
     HEALTH,
-    example="--wait --timeout 2m\n--watch 30s --notify env:CHAT_URL",
+    example="--wait --timeout 2m\n--watch 30s --max-silence orders=10m --notify env:CHAT_URL",
     watch=Repeat(),
     fact=[
         SnapshotFact("health", HealthFacts, None, _health_facts),
@@ -205,6 +205,14 @@ def health(
     transaction_age: Annotated[
         str, Argument("Report transactions that block read_committed consumers and are at least this old.", "DURATION")
     ] = "5m",
+    max_silence: Annotated[
+        tuple[str, ...],
+        Argument(
+            "Report stopped producers: warn if this topic, or a topic that matches this pattern, has had no write for "
+            "so long, as in orders=10m.",
+            "TOPIC=DURATION",
+        ),
+    ] = (),
     fail_on: Annotated[
         FailLevel | None, Argument("Also exit with code 1 for any problem that is not muted, such as a stalled group.")
     ] = None,
@@ -225,6 +233,7 @@ def health(
     cluster does not become healthy in time.
     """
     from logctl.admin.health.causes.rounds import HealthRounds
+    from logctl.admin.health.causes.silent_topics import silence_limits
     from logctl.admin.health.findings import HealthThresholds
     from logctl.common.durations import parse_duration_s
 
@@ -235,7 +244,7 @@ def health(
     if checks and "open-transactions" not in checks:
         given = {"--transaction-age": transaction_age != "5m"}
         warn_of_unused(session.front_end.warn, "without the check open-transactions", given)
-    limits = HealthThresholds(full_share=full / 100, transaction_ms=round(parse_duration_s(transaction_age) * 1000))
+    limits = HealthThresholds(full_share=full / 100, transaction_ms=round(parse_duration_s(transaction_age) * 1000), max_silence_ms=silence_limits(max_silence),)
     return HealthRounds(checks, limits, waits=wait, fails_on_warning=fail_on is not None).look
 
 

@@ -68,6 +68,8 @@ class HealthThresholds(NamedTuple):
     behind_records: int = 1_000
     transaction_ms: int = LONG_TRANSACTION_MS
     mixed_builds_ms: int = 3_600_000
+    max_silence_ms: tuple[tuple[str, int], ...] = ()
+    """Patterns of topics, each with the longest allowed time without a write."""
 
 
 CLUSTER: Final = "cluster"

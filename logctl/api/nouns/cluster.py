@@ -30,6 +30,7 @@ class ClusterCommands(Commands):
         wait: bool = False,
         full: int = 85,
         transaction_age: Duration = "5m",
+        max_silence: Names = OMITTED,
         fail_on: Literal["warning"] | None = None,
     ) -> Rows[rows.Health]:
         """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, moves,
@@ -43,6 +44,8 @@ class ClusterCommands(Commands):
             full: Disk usage in percent at which a volume counts as nearly full. From 85 up, a volume with ample room
                 for the cluster's data is only noted.
             transaction_age: Report transactions that block read_committed consumers and are at least this old.
+            max_silence: Report stopped producers: warn if this topic, or a topic that matches this pattern, has had no
+                write for so long, as in orders=10m.
             fail_on: Also exit with code 1 for any problem that is not muted, such as a stalled group.
         """
         return self._read("cluster health", locals())

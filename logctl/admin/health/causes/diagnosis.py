@@ -15,6 +15,7 @@ from logctl.admin.health.causes.model import KINDS, LEVELS, Cause
 from logctl.admin.health.causes.mutes import with_mutes
 from logctl.admin.health.causes.producer_quota import quota_causes, without_quota_removal
 from logctl.admin.health.causes.services import service_causes
+from logctl.admin.health.causes.silent_topics import silent_topic_causes
 from logctl.admin.health.causes.transactions import transaction_causes
 from logctl.admin.health.causes.unchecked import with_unchecked
 from logctl.admin.nodes.refused_advice import names_refused, usable_hint
@@ -34,6 +35,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *disk_causes(evidence, unexplained),
         *transaction_causes(evidence, unexplained),
         *with_unchecked(group_causes(evidence), evidence),
+        *silent_topic_causes(evidence),
         *findings.compaction_causes(evidence, unexplained),
         *findings.certificate_causes(evidence, unexplained),
         *closed_topic_causes(evidence, unexplained),
@@ -58,7 +60,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
 def _rank(evidence: Evidence, cause: Cause) -> tuple[int, int, int, int]:
     """The level that the cause contributes to the verdict, its severity if it contributes none, its kind and its
     extent. Groups come in the order of their records."""
-    level = "info" if cause["kind"].startswith(("group-", "change-")) else cause["severity"]
+    level = "info" if cause["kind"].startswith(("group-", "change-", "topic-silent")) else cause["severity"]
     if cause["kind"] == "change-abandoned" and any(found.check == "forgotten-throttles" for found in evidence.findings):
         level = cause["severity"]  # before the throttle's cause: ending the change also removes its throttle
     if cause["kind"] == "change-abandoned" and cause["severity"] == "critical":

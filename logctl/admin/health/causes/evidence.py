@@ -110,6 +110,13 @@ class Onset(NamedTuple):
     burst_records: int = 0
 
 
+class Silence(NamedTuple):
+    """Since when a topic has had no write. `is_minimum`: the last write may be older."""
+
+    since_ms: int
+    is_minimum: bool = False
+
+
 class ProducerQuota(NamedTuple):
     """The default producer_byte_rate of clients. `set_ms`: when a journalled change set the rate, if recently."""
 
@@ -177,6 +184,8 @@ class Evidence(NamedTuple):
     onsets: Mapping[str, Onset] = MappingProxyType({})
     plans: Sequence[JournalledPlan] = ()
     """The team's changes, while a quota holds a group back."""
+    silences: Mapping[str, Silence] = MappingProxyType({})
+    """Of the topics that have a limit in `limits.max_silence_ms`."""
 
 
 class Unexplained:

@@ -29,6 +29,7 @@ KINDS: Final = (
     "group-redelivering",
     "group-falling-behind",
     "group-unsubscribed",
+    "topic-silent",
     "uncompacted-log",
     "tier-misconfigured",
     "tier-failing",

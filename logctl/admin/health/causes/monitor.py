@@ -22,6 +22,7 @@ from logctl.admin.health.causes.onsets import OnsetReader
 from logctl.admin.health.causes.producer_quota import QuotaReader
 from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
 from logctl.admin.health.causes.shared_samples import SharedSampler
+from logctl.admin.health.causes.silent_topics import SilenceReader
 from logctl.admin.health.causes.unfinished import UnfinishedWorkReader
 from logctl.admin.health.causes.volumes import filling_volumes
 from logctl.admin.health.checks import CHECKS
@@ -66,6 +67,7 @@ class CauseMonitor:
         self._emergency_limits = EmergencyLimitReader()
         self._onsets = OnsetReader()
         self._plans = PlanReader()
+        self._silence = SilenceReader([pattern for pattern, _ in self._limits.max_silence_ms])
         self._unfinished = UnfinishedWorkReader()
         self._reuse = Reuse()
         self._groups = GroupReadings()
@@ -103,6 +105,10 @@ class CauseMonitor:
         evidence = evidence._replace(unfinished_work=unfinished)
         with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
+        if self._limits.max_silence_ms:
+            with self._reading("topics of --max-silence"):
+                self._silence.read(cluster, evidence, _share_of(session.deadline))
+            evidence = evidence._replace(silences=self._silence.silences)
         evidence = self._with_origins(session, evidence)
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)

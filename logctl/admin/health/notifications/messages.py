@@ -101,6 +101,9 @@ def _lines(events: Sequence[Update], target: ClusterTarget, *, is_brief: bool) -
         yield _figures(event, is_brief=True)
     if len(events) > _NAMED:
         yield f"and {len(events) - _NAMED:,} more"
+    if len(events) > _DETAILED:
+        yield ""
+        yield f"only the first {_DETAILED} updates have hints and remedies here; the present state has the others"
 
 
 def _figures(event: Update, *, is_brief: bool) -> str:

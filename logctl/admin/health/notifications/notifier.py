@@ -68,6 +68,8 @@ class HealthNotifier:
     def _round_of(self, view: View) -> WatchRound:
         [item], evidence = view.items, view.observed
         self._verify_patterns(evidence)
+        if self._evidence is None and not evidence.limits.max_silence_ms:
+            self._session.front_end.note("to hear of a stopped producer, add --max-silence TOPIC=DURATION")
         self._evidence = evidence
         problems = [problem for sender in self._senders for problem in sender.open_problems]
         evidence = with_earlier_resets(self._session.cluster, evidence, problems, Deadline(_RIGHTS_S))
