@@ -35,7 +35,8 @@ def reminder(earlier, present=()):
 def test_problems_beyond_the_fifth_have_their_figures():
     sent = message([ProblemEvent("began", stopped(f"g{n}", f"{n} records unread"), 1, 1) for n in range(7)])
     for lines in (sent.lines, sent.brief_lines):
-        assert lines[-4:-2] == ["warning: Group g6 has no members", "6 records unread (as of 1970-01-01T00:00Z)"]
+        assert lines[-6:-4] == ["warning: Group g6 has no members", "6 records unread (as of 1970-01-01T00:00Z)"]
+        assert lines[-3].startswith("only the first 5 updates have hints")
 
 
 def test_a_reminder_dates_old_figures():

@@ -149,7 +149,10 @@ def test_a_limited_watch_drops_other_problems_and_warns_once_of_an_unmatched_pat
     for _ in range(2):
         notifier.look(lambda _: view)
     assert [health.causes for health in rounds] == [[own], [own]]
-    assert warnings == ["no group matches --notify-group typo*"]
+    assert warnings == [
+        "no group matches --notify-group typo*",
+        "to hear of a stopped producer, add --max-silence TOPIC=DURATION",
+    ]
 
 
 def test_a_watch_says_where_a_warning_may_not_ring():
