@@ -244,7 +244,11 @@ def health(
     if checks and "open-transactions" not in checks:
         given = {"--transaction-age": transaction_age != "5m"}
         warn_of_unused(session.front_end.warn, "without the check open-transactions", given)
-    limits = HealthThresholds(full_share=full / 100, transaction_ms=round(parse_duration_s(transaction_age) * 1000), max_silence_ms=silence_limits(max_silence),)
+    limits = HealthThresholds(
+        full_share=full / 100,
+        transaction_ms=round(parse_duration_s(transaction_age) * 1000),
+        max_silence_ms=silence_limits(max_silence),
+    )
     return HealthRounds(checks, limits, waits=wait, fails_on_warning=fail_on is not None).look
 
 

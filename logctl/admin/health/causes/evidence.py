@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault
 
+Judged = tuple["PartitionLag", "LagVerdict"]
 GROUPS: Final = "consumer groups"
 """A key of `Evidence.unread`."""
 
@@ -79,7 +80,7 @@ class Backlog(NamedTuple):
 
     group: str
     members: int
-    partitions: tuple[tuple[PartitionLag, LagVerdict], ...]
+    partitions: tuple[Judged, ...]
     quota: ReachedQuota | None = None
     unmeasured: tuple[PartitionLag, ...] = ()
     """All partitions of the group that may hold records, and whose lag is unknown."""
@@ -96,7 +97,7 @@ class Backlog(NamedTuple):
     has_quit: bool = False
     """The group lately ran like a service, and records arrived after its last member left."""
 
-    def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
+    def unread(self, judged: Sequence[Judged]) -> UnreadCount:
         """Count the unread records of these partitions, and of the group's unmeasured partitions."""
         return count_unread([*(entry for entry, _ in judged if not entry.is_unmeasured), *self.unmeasured])
 

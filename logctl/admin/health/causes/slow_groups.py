@@ -1,4 +1,4 @@
-"""The causes that say why a running group is late: a quota, or a burst of writes."""
+"""Running groups that read too little, and the reasons: a quota, a burst of writes, or repeated deliveries."""
 
 from __future__ import annotations
 
@@ -6,9 +6,32 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.health.causes.authors import last_quota_change, moment_text
+from logctl.admin.health.causes.backlog_wording import (
+    SHOWN_PARTITIONS,
+    STALL_TITLES,
+    age_text,
+    deciding_command,
+    delay_advice,
+    oldest_of,
+    partition_effects,
+    partition_name,
+)
 from logctl.admin.health.causes.evidence import Backlog, Evidence
-from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy, undo_remedy
-from logctl.admin.listings.units import duration_text
+from logctl.admin.health.causes.model import (
+    Cause,
+    cause,
+    change_remedy,
+    read_remedy,
+    undo_remedy,
+)
+from logctl.admin.lag.words import (
+    FASTER_CONSUMERS,
+    FEWER_REDELIVERIES,
+    MORE_CONSUMERS,
+    MORE_MEMBERS,
+    STALL_ADVICE,
+)
+from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.listings.wording import counted
 
 if TYPE_CHECKING:
@@ -18,6 +41,84 @@ _LIMIT: Final = "consumer_byte_rate"
 _QUOTA_AGE_MS: Final = 30_000
 """The quotas are not read in every round, so the journal may be this far ahead."""
 _NOTED_AFTER_MS: Final = 120_000
+
+
+def throttled_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind", "stalled")]
+    if not (slow and backlog.quota):
+        return None
+    return quota_cause(evidence, backlog.group, backlog.quota, partition_effects(slow))
+
+
+def overdue_cause(backlog: Backlog) -> Cause | None:
+    """Return the cause for records that are older than the group's declared delay."""
+    late = [judged for judged in backlog.partitions if judged[1].progress == "overdue" and judged[1].word]
+    if not late:
+        return None
+    entry, verdict = oldest_of(late)
+    advice = "start the group's consumers" if verdict.word == "stopped" else "check that the consumers run and keep up"
+    return cause(
+        "group-falling-behind",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} exceeds its allowed delay",
+        f"in {partition_name(entry)}, {verdict.reason}",
+        hint=f"{advice}; if the group may be later, {delay_advice(backlog)}",
+        effects=partition_effects(late),
+    )
+
+
+def slow_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind")]
+    if not slow:
+        return None
+    unread, growth = backlog.unread(slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
+    is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
+    progress, burst = slow[0][1].progress, burst_text(evidence, backlog.group)
+    hint = MORE_MEMBERS if slow[0][0].is_shared else FASTER_CONSUMERS if backlog.is_fully_scaled else MORE_CONSUMERS
+    detail = unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else "") + age_text(evidence, slow)
+    if 3 * growth <= sum(verdict.produce_rate or 0.0 for _, verdict in slow) or not is_growing:
+        hint += f"; if the group is late by design, {delay_advice(backlog)}"
+    return cause(
+        "group-falling-behind",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} {STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
+        f"{burst}; {detail}" if burst else detail,
+        hint=STALL_ADVICE.get(progress, hint),
+        effects=partition_effects(slow),
+    )
+
+
+def late_note(backlog: Backlog) -> Cause | None:
+    """Return a note with the facts about a late group that has no verdict."""
+    if not (late := [judged for judged in backlog.partitions if judged[1].facts]):
+        return None
+    return cause(
+        "group-falling-behind",
+        "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} is late",
+        oldest_of(late)[1].facts,
+        hint=deciding_command(backlog),
+        effects=partition_effects(late),
+    )
+
+
+def redelivery_cause(backlog: Backlog) -> Cause | None:
+    repeating = [judged for judged in backlog.partitions if judged[1].word == "redelivering"]
+    if not repeating:
+        return None
+    effects = [f"{partition_name(entry)}: {verdict.reason}" for entry, verdict in repeating[:SHOWN_PARTITIONS]]
+    return cause(
+        "group-redelivering",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} gets many records again",
+        effects[0],
+        hint=FEWER_REDELIVERIES,
+        effects=effects[1:],
+    )
 
 
 def quota_cause(evidence: Evidence, group: str, quota: ReachedQuota, effects: Iterable[str]) -> Cause:

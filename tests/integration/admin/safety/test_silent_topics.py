@@ -22,9 +22,7 @@ def test_a_topic_is_reported_after_its_shortest_limit(logctl):
 
 
 def test_a_limit_without_a_topic_is_a_problem(logctl):
-    assert silent(logctl("cluster health --max-silence ordres=1h -o json")) == [
-        ("Topic ordres is missing", "warning")
-    ]
+    assert silent(logctl("cluster health --max-silence ordres=1h -o json")) == [("Topic ordres is missing", "warning")]
 
 
 def test_a_single_run_cannot_judge_a_topic_without_records(logctl):

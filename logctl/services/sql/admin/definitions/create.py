@@ -6,22 +6,20 @@ statements. They are written in one transaction. A statement whose definition ex
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
 from typing import Any, Final, NamedTuple, cast
 
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
+from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import now_ms
-from logctl.client.description import Support, description_of
 from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
-from logctl.client.names import MisspelledTopic, check_name
+from logctl.client.names import check_name
 from logctl.common.errors import AlreadyExists, OperationFailed, UsageError
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definitions import new_queries
+from logctl.services.sql.admin.definitions.draft_topics import DraftTopics, shape_difference
 from logctl.services.sql.admin.definitions.merged_inputs import merge_warnings
 from logctl.services.sql.admin.definitions.plans import (
     PlannedStatement,
@@ -47,10 +45,6 @@ from logctl.services.sql.admin.definitions.schema_checks import (
 )
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.definitions.topic_settings import (
-    KEPT_UPDATES,
-    alter_command,
-    result_settings,
-    retention_difference,
     topic_settings,
 )
 from logctl.services.sql.admin.queries.reads import UNASSIGNED, query_conditions
@@ -72,7 +66,7 @@ from logctl.services.sql.model.formats.rules import check_formats, check_writabl
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation, is_declared_by
 from logctl.services.sql.model.ksql.rules import QueryRules
-from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
+from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect
 
 Creation = CreateRelation | CreateAsSelect | InsertSelect
 
@@ -131,14 +125,14 @@ class _DefinitionDraft:
         self._definitions = read_definitions(session.cluster, session.deadline)
         self._replacements = Replacements(session, self._definitions)
         self._latest_type = type_lookup(session)
-        self._new_topics: dict[str, CreateTopic] = {}
-        self._samples = SampleChecks(session, self._new_topics)
+        self._warnings: list[str] = []
+        self._topics = DraftTopics(session, self._warnings.append)
+        self._samples = SampleChecks(session, self._topics.new)
         self._relations: list[SqlRelation] = []
         self._queries: list[QueryDefinition] = []
         self._unsubmitted: list[QueryDefinition] = []
         self._repeated: list[tuple[QueryDefinition, bool]] = []  # and whether the statement has IF NOT EXISTS
         self._notes: list[str] = []
-        self._warnings: list[str] = []
         self._doubles_results = False
 
     def add(self, entry: CreateStatement) -> None:
@@ -156,7 +150,7 @@ class _DefinitionDraft:
         refuse_author_without_rights(cluster, [*self._unsubmitted, *self._queries], deadline)
         snapshot = Snapshot(cluster.cluster_id)
         plans = [
-            *(topic.plan(snapshot) for topic in self._new_topics.values()),
+            *(topic.plan(snapshot) for topic in self._topics.new.values()),
             grant_plan(cluster, [*self._queries, *(query for query, _ in self._repeated)], deadline),
             *self._replacements.edit_plans(DefinitionEdit(tuple(self._relations), tuple(self._queries))),
             *(submit_plan(query) for query in (*self._unsubmitted, *self._queries) if query.engine == "flink"),
@@ -166,7 +160,7 @@ class _DefinitionDraft:
             *self._replacements.warnings,
             *new_queries.service_warnings(self._session, self._queries),
         ]
-        if results := [query.sink.topic for query in self._queries if query.sink.topic in self._new_topics]:
+        if results := [query.sink.topic for query in self._queries if query.sink.topic in self._topics.new]:
             topics = with_noun("topic", results)
             warnings.append(f"the results in {topics} have transaction markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}")
         plans.append(Plan("", needs_confirmation=self._doubles_results))
@@ -192,11 +186,11 @@ class _DefinitionDraft:
         check_name(relation.topic)
         check_formats(relation)
         refuse_union_structs(relation, self._latest_type)
-        if not self._use_topic(relation, statement.properties):
+        if not self._topics.use_topic(relation, statement.properties):
             if statement.properties.partitions is None:
-                self._refuse_missing_topic(relation.topic)
+                self._topics.refuse_missing_topic(relation.topic)
             new_queries.refuse_reserved_topic(self._session, relation.topic, None)
-            self._new_topics[relation.topic] = CreateTopic(
+            self._topics.new[relation.topic] = CreateTopic(
                 relation.topic,
                 statement.properties.partitions,
                 statement.properties.replicas,
@@ -228,17 +222,17 @@ class _DefinitionDraft:
             return
         plan = with_input_precision(plan, self._latest_type)
         query = self._new_query(entry, plan)._replace(foreign_ends=())
-        is_planned = plan.sink.topic in self._new_topics
+        is_planned = plan.sink.topic in self._topics.new
         if existing is not None:
-            settings = {name: self._settings_of(name) for name in query.input_topics}
+            settings = {name: self._topics.settings_of(name) for name in query.input_topics}
             query = self._replacements.replace_query(existing, query, settings)
-        self._prepare_sink(query, plan, statement.properties, is_replaced=existing is not None)
+        self._topics.prepare_sink(query, plan, statement.properties, is_replaced=existing is not None)
         if existing is None:
             self._check_subjects(query)
-        if existing is None and plan.sink.topic not in self._new_topics:
+        if existing is None and plan.sink.topic not in self._topics.new:
             used = new_queries.existing_topic(self._session, plan.sink.topic)
             query = query._replace(foreign_ends=self._check_used_topic(query, used))
-        topic = None if is_planned else self._new_topics.get(plan.sink.topic)
+        topic = None if is_planned else self._topics.new.get(plan.sink.topic)
         if topic is not None and topic.partitions and plan.sink.kind == "TABLE" and query.engine == "logctl":
             query = query._replace(sink_partitions=topic.partitions, has_own_topic=True)
         self._warnings += self._samples.expiry_warnings(plan, entry.options)
@@ -250,7 +244,7 @@ class _DefinitionDraft:
             self._notes.append(f"query {same.id} already writes the rows of this SELECT to {label(same.sink)}")
             return
         plan = self._plan_query(entry, statement)
-        if plan.sink.topic not in self._new_topics:
+        if plan.sink.topic not in self._topics.new:
             topic = new_queries.existing_topic(self._session, plan.sink.topic)
             new_queries.refuse_reserved_topic(self._session, topic.name, topic)
         self._warnings += self._samples.expiry_warnings(plan, entry.options)
@@ -266,7 +260,7 @@ class _DefinitionDraft:
         self._commit(None, query)
 
     def _check_subjects(self, query: QueryDefinition) -> None:
-        is_new = query.sink.topic in self._new_topics
+        is_new = query.sink.topic in self._topics.new
         self._warnings += check_existing_subjects(self._session, query, self._latest_type, has_new_topic=is_new)
 
     def _existing(self, name: str) -> SqlRelation | None:
@@ -285,13 +279,13 @@ class _DefinitionDraft:
         self._notes.append(f"{label(existing)} already exists")
         if not is_same:
             self._warnings.append(f"the statement is skipped: {label(existing)} exists with a different definition")
-        elif (shape := self._shape(existing.topic)) is None:
+        elif (shape := self._topics.shape(existing.topic)) is None:
             self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
         elif statement.or_replace:
-            self._use_topic(existing, statement.properties)
-        elif difference := _difference(existing.topic, shape, statement.properties) or self._other_retention(
-            existing, statement.properties
-        ):
+            self._topics.use_topic(existing, statement.properties)
+        elif difference := shape_difference(
+            existing.topic, shape, statement.properties
+        ) or self._topics.other_retention(existing, statement.properties):
             self._warnings.append(difference)
 
     def _commit(self, relation: SqlRelation | None, query: QueryDefinition | None = None) -> None:
@@ -389,7 +383,7 @@ class _DefinitionDraft:
     def _new_query(self, entry: CreateStatement, plan: QueryPlan) -> QueryDefinition:
         session, from_end = self._session, entry.options.from_beginning is False
         names = dict.fromkeys(relation.topic for relation in plan.inputs)
-        topics = {name: new_queries.existing_topic(session, name) for name in names if name not in self._new_topics}
+        topics = {name: new_queries.existing_topic(session, name) for name in names if name not in self._topics.new}
         if from_end and plan.source.kind == "TABLE":
             self._warnings.append(
                 f"{label(plan.source)} is read from its beginning: auto.offset.reset 'latest' applies only to streams"
@@ -435,90 +429,12 @@ class _DefinitionDraft:
 
     # -- topics --------------------------------------------------------------------------------------------------------
 
-    def _prepare_sink(
-        self, query: QueryDefinition, plan: QueryPlan, properties: WithProperties, *, is_replaced: bool
-    ) -> None:
-        """A new topic has the partitions, the replicas and some settings of the source's topic."""
-        name, source = plan.sink.topic, plan.source.topic
-        check_name(name)
-        new_queries.refuse_reserved_topic(self._session, name, None)
-        if query.engine == "flink":
-            properties = _with_flink_partitions(plan, properties)
-        if self._use_topic(plan.sink, properties):
-            if is_replaced and (lacking := self._lacking_settings(query, plan, self._settings_of(name))):
-                self._warnings.append(
-                    f"compaction may remove updates of {label(plan.sink)} before they are read; "
-                    f"to keep them for an hour, first run {alter_command(name, lacking)}"
-                )
-            return
-        partitions, replicas = self._shape(source) or (None, None)
-        settings = result_settings(plan.sink, properties.retention_ms, self._settings_of(source))
-        settings |= self._lacking_settings(query, plan, settings)
-        brokers = len(self._session.cluster.brokers)
-        if properties.replicas is None and replicas is not None and replicas > brokers:
-            self._warnings.append(
-                f"topic {name} gets only {counted(brokers, 'replica')} instead of the {replicas} of its source topic "
-                f"{source}, because too few brokers are running. When the brokers are back, run "
-                f"`logctl reassign execute --replication-factor {name}={replicas}`"
-            )
-            replicas = brokers
-        self._new_topics[name] = CreateTopic(
-            name, properties.partitions or partitions, properties.replicas or replicas, settings
-        )
-
-    def _lacking_settings(self, query: QueryDefinition, plan: QueryPlan, settings: dict[str, str]) -> dict[str, str]:
-        """Return the settings that a result topic needs besides `settings`, so that its readers get every update."""
-        if settings.get("cleanup.policy") != "compact" or query.merges_updates or plan.emit_final:
-            return {}
-        description = description_of(self._session.cluster, self._session.deadline)
-        if any(description.topic_setting(name).support is Support.REFUSED for name in KEPT_UPDATES):
-            return {}
-        return {name: value for name, value in KEPT_UPDATES.items() if name not in settings}
-
-    def _shape(self, name: str) -> tuple[int | None, int | None] | None:
-        """Partitions and replicas; None if the topic neither exists nor will be created."""
-        if name in self._new_topics:
-            return self._new_topics[name].partitions, self._new_topics[name].replication_factor
-        topic = new_queries.find_topic(self._session, name)
-        return None if topic is None else (len(topic.partitions), topic.replication_factor or None)
-
-    def _settings_of(self, name: str) -> dict[str, str]:
-        """Those made on the topic itself, as far as the user may see them."""
-        if name in self._new_topics:
-            return dict(self._new_topics[name].configs)
-        topic = observe(self._session, SnapshotRequest((name,), configs=True)).topics.get(name)
-        return (topic.configs if topic else None) or {}
-
-    def _use_topic(self, relation: SqlRelation, properties: WithProperties) -> bool:
-        """Whether the relation's topic is there. Raises OperationFailed if the topic contradicts the statement."""
-        shape = self._shape(relation.topic)
-        if shape is not None and (difference := _difference(relation.topic, shape, properties)):
-            hint = "remove PARTITIONS and REPLICAS from the CREATE statement, or name another topic in KAFKA_TOPIC"
-            raise OperationFailed(difference, hint)
-        if shape is not None and (difference := self._other_retention(relation, properties)):
-            wanted = topic_settings(relation, properties.retention_ms)
-            hint = f"first run {alter_command(relation.topic, wanted)}, or remove RETENTION_MS from the statement"
-            raise OperationFailed(difference, hint)
-        return shape is not None
-
-    def _other_retention(self, relation: SqlRelation, properties: WithProperties) -> str:
-        if properties.retention_ms is None:
-            return ""
-        return retention_difference(relation, properties.retention_ms, self._settings_of(relation.topic))
-
-    def _refuse_missing_topic(self, name: str) -> None:
-        try:
-            new_queries.existing_topic(self._session, name)
-        except OperationFailed as error:
-            near = f"{error.hint} Otherwise " if isinstance(error, MisspelledTopic) else ""
-            raise OperationFailed(error.message, f"{near}add PARTITIONS to WITH (...) to create the topic") from None
-
     def _has_records(self, name: str, reader: QueryDefinition | None = None) -> bool:
         """Return whether the topic has records, or will get results of earlier records from a query of this draft.
         With a `reader`, only the records from its start offsets count."""
         if any(query.sink.topic == name and self._reads_old_records(query) for query in self._queries):
             return True
-        topic = None if name in self._new_topics else new_queries.find_topic(self._session, name)
+        topic = None if name in self._topics.new else new_queries.find_topic(self._session, name)
         held = enumerate(new_queries.record_ranges(self._session, topic) if topic else ())
         return any(end > max(first, reader.start_offset(name, n) if reader else 0) for n, (first, end) in held)
 
@@ -543,31 +459,11 @@ class _DefinitionDraft:
             self._warnings.append(
                 f"topic {topic.name} keeps its own settings, so RETENTION limits only what pull queries return"
             )
-        elif sink.kind == "TABLE" and self._settings_of(topic.name).get("cleanup.policy") != "compact":
+        elif sink.kind == "TABLE" and self._topics.settings_of(topic.name).get("cleanup.policy") != "compact":
             self._warnings.append(
                 f"topic {topic.name} does not set cleanup.policy=compact, so retention may delete rows of {label(sink)}"
             )
         return tuple(end for _, end in held) if has_records else ()
-
-
-def _difference(topic: str, shape: Sequence[int | None], properties: WithProperties) -> str:
-    wanted = (properties.partitions, properties.replicas)
-    for noun, actual, number in zip(("partition", "replica"), shape, wanted, strict=True):
-        if actual is not None and number not in (None, actual):
-            return f"topic {topic} has {counted(actual, noun)}, but the CREATE statement needs {number}"
-    return ""
-
-
-def _with_flink_partitions(plan: QueryPlan, properties: WithProperties) -> WithProperties:
-    from logctl.services.sql.admin.flink.jobs import required_partitions
-
-    required = required_partitions(plan)
-    if required is not None and properties.partitions not in (None, required):
-        raise UsageError(
-            f"on Flink, the topic of {label(plan.sink)} must have exactly {counted(required, 'partition')}",
-            "leave out PARTITIONS",
-        )
-    return replace(properties, partitions=required or properties.partitions)
 
 
 def _has_options(query: QueryDefinition, options: SqlOptions) -> bool:
