@@ -139,7 +139,16 @@ class Judge:
 
     def _expect_restored(self, before, facts):
         """An undo restores the preferred leader, but Kafka cannot elect any other."""
-        self._expect(Law.UNDO, self.state | {fact: before.get(fact) for fact in facts if fact.field != "leader"})
+        restored = {fact: self._restored_value(before, fact) for fact in facts if fact.field != "leader"}
+        self._expect(Law.UNDO, self.state | restored)
+
+    def _restored_value(self, before, fact):
+        """An offset whose records were deleted comes back as the log start, from which a consumer skips nothing."""
+        value = before.get(fact)
+        if value is None or not fact.field.startswith("offsets."):
+            return value
+        topic, _, number = fact.field.removeprefix("offsets.").rpartition("-")
+        return max(value, self.state.get(("partition", f"{topic}:{number}", "start"), 0))
 
     def _expect(self, law, expected):
         wrong = [
