@@ -13,7 +13,7 @@ error.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from enum import Enum
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -31,13 +31,14 @@ from logctl.admin.groups.operations import (
     positions,
     state_of_group,
 )
-from logctl.admin.listings.wording import counted
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import pending_offsets
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.names import near_names, unknown_topics
-from logctl.client.positions import Range, TopicPartition, ranges
+from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import NotFound, OperationFailed, UsageError
@@ -68,7 +69,8 @@ class ResetGroups(NamedTuple):
     what each partition holds; `times`: the offset of the time (-1 for none so new); `filed`: the offsets of the file.
     `skip_live`: groups with members are passed over with a warning, instead of refused. `existing`: the groups there
     are, for suggestions. `remove_members`: members are removed in the step that sets the offsets. `pending`: the
-    groups and partitions for which an open transaction has an offset. `matched`: as in `ResetScope`."""
+    groups and partitions for which an open transaction has an offset. `matched`: as in `ResetScope`.
+    `filled`: without `places`, the partitions with records in the topics of the groups."""
 
     names: tuple[str, ...]
     target: ResetTarget
@@ -82,6 +84,7 @@ class ResetGroups(NamedTuple):
     pending: frozenset[tuple[str, TopicPartition]] = frozenset()
     warnings: tuple[str, ...] = ()
     matched: Mapping[str, Sequence[TopicPartition]] = MappingProxyType({})
+    filled: Sequence[TopicPartition] = ()
 
     def check(self) -> None:
         """Raise UsageError if there is no group to reset."""
@@ -159,7 +162,17 @@ class ResetGroups(NamedTuple):
                 f"an open transaction has pending offsets of group {name} in {', '.join(pending)}, and its commit may "
                 "undo the reset: wait until the transaction has ended, or end it with `logctl txn terminate`"
             )
-        return offsets, doubts
+        return offsets, [*doubts, *self._left_out_warnings(name, current)]
+
+    def _left_out_warnings(self, name: str, current: Mapping[TopicPartition, int]) -> Iterator[str]:
+        """Yield a warning if partitions with records stay without an offset in the topics of the group."""
+        topics = by_topic(current)
+        if left_out := [at for at in self.filled if at[0] in topics and at not in current]:
+            options = " ".join(f"--topic {topic}" for topic in by_topic(left_out))
+            yield (
+                f"group {name} has no offset in {join_names([*map(place_text, left_out)])}, so the reset leaves these "
+                f"partitions to the consumers' auto.offset.reset; to include them, name the topic: {options}"
+            )
 
     def _places(self, name: str, state: State, current: Mapping[TopicPartition, int]) -> Sequence[TopicPartition]:
         if self.target.to is ResetTo.FILE:
@@ -238,6 +251,7 @@ def prepare(
 ) -> ResetGroups:
     """Look up what the plan of a reset depends on. Raises OperationFailed for a topic that does not exist, UsageError
     for a partition that it does not have."""
+    filled: list[TopicPartition] = []
     if target.to is ResetTo.FILE:
         asked = list(dict.fromkeys(at for offsets in filed.values() for at in offsets))
         there = _existing(cluster, asked, deadline)
@@ -256,6 +270,8 @@ def prepare(
         of_group = {name: list(positions(state)) for name, state in seen.states.items()}
         asked = list(dict.fromkeys(at for partitions in of_group.values() for at in partitions))
         places = there = tuple(_existing(cluster, asked, deadline))
+        if target.to not in (ResetTo.CURRENT, ResetTo.SHIFT):
+            filled = _filled_without_offset(cluster, of_group.values(), deadline)
     held = ranges(cluster, there, False, deadline) if there else {}
     times: dict[TopicPartition, int] = {}
     if target.to is ResetTo.TIME and there:
@@ -266,8 +282,31 @@ def prepare(
     readable = {name: [at for at in partitions if at in held] for name, partitions in of_group.items()}
     pending = pending_offsets(cluster, readable, deadline)
     return ResetGroups(
-        scope.names, target, meant, held, times, filed, scope.skip_live, pending=pending, matched=scope.matched
+        scope.names,
+        target,
+        meant,
+        held,
+        times,
+        filed,
+        scope.skip_live,
+        pending=pending,
+        matched=scope.matched,
+        filled=filled,
     )
+
+
+def _filled_without_offset(
+    cluster: Cluster, committed: Iterable[Sequence[TopicPartition]], deadline: Deadline
+) -> list[TopicPartition]:
+    """Return the partitions with records in which a group has no offset, although it has one in the same topic."""
+    numbers = by_topic(cluster.leaders)
+    lacking: set[TopicPartition] = set()
+    for places in committed:
+        lacking |= {(topic, number) for topic in by_topic(places) for number in numbers.get(topic, ())} - set(places)
+    if not lacking:
+        return []
+    offsets = edges(cluster, by_topic(lacking), deadline)
+    return [at for at in sorted(lacking) if offsets.first.at(*at) != offsets.end.at(*at)]
 
 
 def _existing(cluster: Cluster, places: Sequence[TopicPartition], deadline: Deadline) -> tuple[TopicPartition, ...]:

@@ -59,3 +59,12 @@ def test_a_group_with_a_member_is_changed_only_by_removing_the_member(logctl):
             assert [step["risk"] for step in logctl.plan(line)["steps"]] == ["disruptive"]
             found = logctl.consequences(line)["members-removed"]
             assert (found["severity"], found["fields"]["repeated_at_most"]) == ("warning", repeated)
+
+
+def test_a_reset_of_all_topics_names_the_filled_partitions_without_an_offset(logctl):
+    assert logctl.plan("group reset @ --all-topics --to-earliest")["warnings"] == []
+    logctl("record produce @ --partition 1 --value x")
+    [warning] = logctl.plan("group reset @ --all-topics --to-earliest")["warnings"]
+    assert f"no offset in {logctl.topic}:1" in warning
+    assert warning.endswith(f"--topic {logctl.topic}")
+    assert logctl.plan("group reset @ --topic @ --to-earliest")["warnings"] == []
