@@ -152,6 +152,7 @@ class TopicPane(NamedTuple):
         from logctl.admin.groups.groups import GroupSelection
         from logctl.admin.groups.lag_figures import AgePrecision
         from logctl.admin.groups.lag_reading import lag_of_groups
+        from logctl.admin.groups.whole_topics import with_whole_topics
 
         groups = GroupSelection(tuple(name for name, _ in self.readers()[:_GROUPS_READ]))
         if not groups.names:  # would select all groups
@@ -165,7 +166,7 @@ class TopicPane(NamedTuple):
             topics=[self.topic],
         )
         items: list[Item] = []
-        for lag in found.groups:
+        for lag in with_whole_topics(session.cluster, found, session.deadline, [self.topic]).groups:
             is_minimum = any(row.is_unmeasured for row in lag.partitions)
             if known := [row.lag for row in lag.partitions if row.lag is not None]:
                 items.append({"name": lag.group.name, "lag": sum(known), "lag_is_minimum": is_minimum})

@@ -36,6 +36,15 @@ def write_until_shown(node, dash, *patterns):
     dash.wait_until(is_shown, f"all of {patterns}")
 
 
+def test_a_lag_without_some_partitions_is_marked_as_a_lower_bound(tmp_path):
+    with running_node(tmp_path) as node:
+        fill(node.address, "orders", [(None, b"old")] * 40, partitions=4, retention_ms="-1")
+        reset = "group reset billing --topic orders:0 --to-offset 3 -y -b"
+        assert run_command(*reset.split(), node.address).code == 0
+        with dashboard(node.address, "topics", size=(80, 24)) as dash:
+            dash.wait_for("billing (no members) lag 7+")
+
+
 def test_a_small_pane_has_a_chart_and_the_lag_in_this_topic_alone(node):
     with dashboard(node.address, "topics", size=(80, 24)) as dash:
         dash.wait_for("billing (no members) lag 28")
