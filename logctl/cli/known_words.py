@@ -246,6 +246,8 @@ _ROWS: Final[dict[str, Meaning]] = {
     "acl grant|revoke|list|explain -p": "--principal",
     "acl grant|revoke -t": "--topic",
     "acl grant|revoke -g": "--group",
+    "acl grant --producer": _use("acl preset producer --principal User:NAME --topic TOPIC"),
+    "acl grant --consumer": _use("acl preset consumer --principal User:NAME --topic TOPIC --group GROUP"),
     "acl grant -a|--allow": Unneeded(takes_value=False),
     "acl grant|revoke --deny": Advice("give the principal to --deny-principal"),
     "acl revoke -a|--allow": "--permission allow",

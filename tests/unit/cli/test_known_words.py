@@ -168,6 +168,7 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("topic delete -r a.*", "--matching"),
         ("topic add-partitions t -n 2", "--partitions N"),
         ("topic --bootstrap-server a:1 --list", "`logctl topic list`"),
+        ("acl add --allow-principal User:a --producer --topic t", "`logctl acl preset producer"),
         ("acl --remove", "`logctl acl revoke`"),
         ("kafka-topics.sh --list", "`logctl apache kafka-topics`"),
         ("cluster lag", "`logctl group lag`"),
