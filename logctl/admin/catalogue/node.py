@@ -179,7 +179,10 @@ def drain(
     from logctl.admin.nodes.decommission import Decommission
 
     drained = Decommission(node, drain=True, only_drain=True, pace=pace_or_default(throttle, batch, per_broker, allow))
-    return ContinuableRequest(CordonedDrain(node, drained)) if cordon else ContinuableMoves(drained)
+    if cordon:
+        return ContinuableRequest(CordonedDrain(node, drained))
+    note = f"new topics can get replicas on node {node} again, unless the node is cordoned with --cordon"
+    return ContinuableMoves(drained._replace(notes=(note,)))
 
 
 @change(actions="config.change replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB"})

@@ -84,6 +84,7 @@ class Decommission(NamedTuple):
     pace: MoveLimits = MoveLimits()
     is_listed: bool = False
     if_exists: bool = False
+    notes: tuple[str, ...] = ()
 
     def check(self) -> None:
         self.pace.check()
@@ -112,7 +113,7 @@ class Decommission(NamedTuple):
         warnings = plan.warnings
         if not self.only_drain:
             warnings = (*warnings, *self._warnings(snapshot), *self._lost_address(snapshot))
-        return plan._replace(warnings=warnings, notes=())
+        return plan._replace(warnings=warnings, notes=self.notes)
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
         if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot):
