@@ -8,6 +8,8 @@ from logctl.admin.health.causes.evidence import Silence
 from logctl.admin.health.causes.silent_topics import TopicProgress, silence_of
 from logctl.admin.records.last_write import LastWrite
 
+pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
+
 
 def silent(result):
     [item] = json.loads(result.out)["clusters"]
