@@ -230,6 +230,24 @@ def topic_configs(
     return entries, failures
 
 
+def topic_configs_by_broker(
+    cluster: Cluster, topics: Collection[str], names: list[str], deadline: Deadline
+) -> dict[tuple[int, str], list[Config]]:
+    """Return these settings as each broker knows them, by broker and topic, without refusals and silent brokers."""
+    if not topics:
+        return {}
+    request = _describe_request([Entity("topic", topic) for topic in topics], names, detailed=True)
+    responses = cluster.scatter(dict.fromkeys(cluster.brokers, request), deadline).answers
+    return {
+        (broker, result.resource_name): [
+            _config(Entity("topic", result.resource_name), entry) for entry in result.configs if entry.name in names
+        ]
+        for broker, response in responses.items()
+        for result in response.results
+        if result.error_code == errors.NONE
+    }
+
+
 def group_values(cluster: Cluster, groups: Collection[str], name: str, deadline: Deadline) -> dict[str, str]:
     """Return one setting's value for each group, with one request. Refused groups and empty values are left out."""
     if not groups:

@@ -11,7 +11,7 @@ from support.clusters.node import running_node
 from support.team import Operator
 
 from logctl.admin.configs.closing_marker import marked
-from logctl.services.backup.admin import deletions
+from logctl.client.admin.topics import delete_topic_by_id
 
 VARIABLE = "LOGCTL_BACKUP_STORE"
 
@@ -253,11 +253,13 @@ def test_the_undo_of_a_cancelled_job_names_each_deleted_topic(node, job, store, 
     job.env[VARIABLE] = colleague.env[VARIABLE] = store
     pruning(job, "cut", "apply", "-y", topics=topics("cut.0", "cut.1", "cut.2", "cut.3"))
 
-    def interrupt_after_deletion(cluster, name):
+    def interrupt_after_deletion(cluster, name, *arguments):
+        outcome = delete_topic_by_id(cluster, name, *arguments)
         if name == "cut.2":
             raise KeyboardInterrupt
+        return outcome
 
-    monkeypatch.setattr(deletions, "forget_seal", interrupt_after_deletion)
+    monkeypatch.setattr("logctl.admin.topics.changes.delete_topic_by_id", interrupt_after_deletion)
     pruning(job, "cut", "apply", "-y", topics=topics("cut.0"), code=130)
     refused = colleague("audit", "undo", job.json("audit", "list")["plans"][-1]["name"], "-y", code=1)
     assert [words[words.index("--topic") + 1] for words in printed_restores(refused)] == ["cut.1", "cut.2"]

@@ -31,7 +31,7 @@ from logctl.admin.restoring.closing import (
     shut_out_producers,
 )
 from logctl.admin.restoring.target import awaited_topic
-from logctl.admin.topics.seals import closing_of, forget_seal, own_settings, record_seal
+from logctl.admin.topics.seals import closing_of, own_settings, record_seal
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.client.admin.builds import honour_closed_topics
@@ -58,8 +58,8 @@ _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
 _WITHOUT: Final = "to delete without a backup, set LOGCTL_BACKUP=off for the command"
 _ANY_POINT: Final = "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
 _RETURNING_SEAL: Final = (
-    "if you create a deleted topic again without a restore, give it its own max.message.bytes and compression.type: "
-    "after its next restart, Apache Kafka can otherwise refuse the new topic's writes too"
+    "to use a deleted topic's name again, restore the topic or run `logctl topic create`: after a restart of Apache "
+    "Kafka, a topic that another client has created can refuse writes too, which `logctl cluster health` then reports"
 )
 _REOPEN_S: Final = 10.0
 _LOST: Final = "records that arrive after the last save are lost"
@@ -172,8 +172,6 @@ def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) 
     finally:
         if not may_be_deleted:
             saving.reopen()
-    if may_be_deleted and saved.get("closes"):
-        forget_seal(session.cluster, saved["name"])
     return outcomes
 
 
