@@ -12,7 +12,15 @@ from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.topics.seals import deletion_seals, forget_seal
-from logctl.client.admin.configs import DELETE, SET, Entity, TopicSettings, alter_configs, topic_configs_by_broker
+from logctl.client.admin.configs import (
+    DELETE,
+    SET,
+    Alterations,
+    Entity,
+    TopicSettings,
+    alter_configs,
+    topic_configs_by_broker,
+)
 from logctl.client.deadline import Deadline
 from logctl.client.description import description_of
 from logctl.client.routing import Cluster
@@ -35,8 +43,9 @@ def overwrite_deleted_seal(cluster: Cluster, name: str, settings: TopicSettings,
             return
         if missing := [key for key in inherited if key not in settings.values]:
             raise LogctlError(f"the cluster does not report {' and '.join(missing)}")
-        setting = {key: (SET, settings.values[key]) for key in inherited}
-        for alterations in filter(None, (setting, dict.fromkeys(inherited, (DELETE, None)))):
+        setting: Alterations = {key: (SET, settings.values[key]) for key in inherited}
+        unsetting: Alterations = dict.fromkeys(inherited, (DELETE, None))
+        for alterations in (setting, unsetting) if inherited else ():
             outcome = alter_configs(cluster, {entity: alterations}, deadline)
             if error := outcome.missing.get(entity) or outcome.answers[entity]:
                 raise error
