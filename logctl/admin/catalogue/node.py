@@ -181,8 +181,8 @@ def drain(
     drained = Decommission(node, drain=True, only_drain=True, pace=pace_or_default(throttle, batch, per_broker, allow))
     if cordon:
         return ContinuableRequest(CordonedDrain(node, drained))
-    note = f"new topics can get replicas on node {node} again, unless the node is cordoned with --cordon"
-    return ContinuableMoves(drained._replace(notes=(note,)))
+    warning = f"new topics can get replicas on node {node} again, unless the node is cordoned with --cordon"
+    return ContinuableMoves(drained._replace(warnings=(warning,)))
 
 
 @change(actions="config.change replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB"})

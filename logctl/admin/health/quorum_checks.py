@@ -15,6 +15,7 @@ from logctl.admin.health.findings import (
 )
 from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.cluster_view import ClusterView, unanswered
+from logctl.admin.nodes.voters import rack_warnings
 from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.connection.link import NotOffered
 from logctl.client.routing import NeedsKRaft
@@ -97,6 +98,9 @@ def quorum_voters(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
         may_fail = f"it tolerates {counted(count // 2 - 1, 'failed voter')}, the same as a quorum of {count - 1}"
         sentence = f"{count} voters in the metadata quorum: {may_fail}"
         yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, _more_voters(view, quorum))
+    for sentence in rack_warnings([voter.node_id for voter in quorum.voters], view.brokers):
+        hint = "give a controller in another rack a vote with `logctl cluster quorum-add`, then run `quorum-remove`"
+        yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, hint)
 
 
 _ENOUGH_VOTERS: Final = 3

@@ -39,9 +39,11 @@ from logctl.admin.nodes.voters import (
     KRAFT_VERSION,
     QUORUM,
     addition,
+    rack_warnings,
     refuse_fixed_voters,
     refuse_minority,
     removal,
+    staying_voters,
     successor,
     tolerance,
     voter,
@@ -84,7 +86,7 @@ class Decommission(NamedTuple):
     pace: MoveLimits = MoveLimits()
     is_listed: bool = False
     if_exists: bool = False
-    notes: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
 
     def check(self) -> None:
         self.pace.check()
@@ -110,10 +112,10 @@ class Decommission(NamedTuple):
         plan = as_drain(merge_plans(title, parts), [self.node_id])
         if not plan.steps:
             return plan._replace(notes=() if self.is_listed else (self._nothing(snapshot),))
-        warnings = plan.warnings
+        warnings = (*plan.warnings, *self.warnings)
         if not self.only_drain:
             warnings = (*warnings, *self._warnings(snapshot), *self._lost_address(snapshot))
-        return plan._replace(warnings=warnings, notes=self.notes)
+        return plan._replace(warnings=warnings, notes=())
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
         if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot):
@@ -162,7 +164,9 @@ class Decommission(NamedTuple):
         heir = successor(quorum, self.node_id, snapshot.brokers)
         if heir is not None:
             steps.insert(0, addition(heir["node_id"], heir["directory_id"], heir["listeners"]))
-        return Plan("", tuple(change for change, _ in steps), tuple(step for _, step in steps))
+        changes, in_order = zip(*steps, strict=True)
+        voters = {*staying_voters(quorum, self.node_id), heir["node_id"]} if heir else ()
+        return Plan("", changes, in_order, warnings=rack_warnings(voters, snapshot.brokers))
 
     def _gone(self, snapshot: Snapshot) -> tuple[Plan, ...]:
         """Stop and unregister the node and set its directory aside, as far as that is possible from this machine."""

@@ -29,10 +29,14 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
 from logctl.client.admin.quorum import Quorum, QuorumReplica, add_raft_voter, describe_quorum, remove_raft_voter
 from logctl.client.capabilities import need
+from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire.primitives import uuid_from_text
 
 KRAFT_VERSION: Final = Resource("feature", "kraft.version")
+Brokers = Mapping[int, ClusterBroker]
+_SAFE_COUNT: Final = 3
+"""The fewest voters, and the fewest racks, of which one may fail."""
 QUORUM: Final = Resource("quorum", "metadata")
 ALIVE_MS: Final = 10_000
 """A voter that has not been caught up for longer than this counts as gone."""
@@ -212,9 +216,9 @@ def _warnings(quorum: Mapping[str, Any], follower: Mapping[str, Any]) -> tuple[s
     return (*late, *tolerance(len(quorum["voters"]) + 1))
 
 
-def successor(quorum: Mapping[str, Any], node_id: int, running: Collection[int]) -> Mapping[str, Any] | None:
-    """The observer that should vote in the place of a voter that leaves: where an even number of voters would be left,
-    and one that runs and keeps up reports its controller listener."""
+def successor(quorum: Mapping[str, Any], node_id: int, running: Brokers) -> Mapping[str, Any] | None:
+    """Return the observer that should replace a leaving voter, if an even number of voters would be left. The observer
+    must run, keep up and report its controller listener. The rack with the fewest voters is preferred."""
     left = quorum["voters"].keys() - {str(node_id)}
     if not left or len(left) % 2:
         return None
@@ -228,7 +232,36 @@ def successor(quorum: Mapping[str, Any], node_id: int, running: Collection[int])
         and one["directory_id"]
     ]
     # The leader lists an earlier directory of a node for some minutes.
-    return min(able, key=lambda one: (one["node_id"], one["behind_ms"] or 0), default=None)
+    staying = staying_voters(quorum, node_id)
+    return min(
+        able,
+        key=lambda one: (voters_in_rack(one["node_id"], staying, running), one["node_id"], one["behind_ms"] or 0),
+        default=None,
+    )
+
+
+def staying_voters(quorum: Mapping[str, Any], leaving: int) -> set[int]:
+    return {*map(int, quorum["voters"])} - {leaving}
+
+
+def voters_in_rack(node_id: int, voters: Collection[int], brokers: Brokers) -> int:
+    """Count the voters in a node's rack. Only running brokers report a rack."""
+    rack = brokers[node_id].rack if node_id in brokers else None
+    return sum(voter in brokers and brokers[voter].rack == rack for voter in voters) if rack else 0
+
+
+def rack_warnings(voters: Collection[int], brokers: Brokers) -> tuple[str, ...]:
+    """Return a warning if the loss of one rack stops the quorum, although there are racks enough to avoid that."""
+    racks = {broker.rack for broker in brokers.values() if broker.rack}
+    if len(voters) < _SAFE_COUNT or len(racks) < _SAFE_COUNT:
+        return ()
+    crowded = max(voters, key=lambda voter: voters_in_rack(voter, voters, brokers))
+    count = voters_in_rack(crowded, voters, brokers)
+    if 2 * count < len(voters):
+        return ()
+    return (
+        f"with {count} of {len(voters)} voters in rack {brokers[crowded].rack}, its loss stops the metadata quorum",
+    )
 
 
 def tolerance(voters: int) -> tuple[str, ...]:

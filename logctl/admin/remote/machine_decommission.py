@@ -25,7 +25,7 @@ from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.decommission import Decommission
 from logctl.admin.nodes.rolling import RollingOptions
-from logctl.admin.nodes.voters import QUORUM, successor, tolerance
+from logctl.admin.nodes.voters import QUORUM, rack_warnings, staying_voters, successor, tolerance, voters_in_rack
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.node_settings import controller_listener, inventory_edits, roles_in
@@ -78,13 +78,15 @@ class MachineDecommission(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         snapshot = _with_present_roles(snapshot, self.site)
-        plan, state = self.operation.plan(snapshot), snapshot.states[unit_of(self.host.name)] or {}
         is_running = self.host.node_id in snapshot.brokers
+        promotion = self._promotion(snapshot, is_running)
+        plan = self.operation.plan(_without_successors(snapshot) if promotion.steps else snapshot)
+        state = snapshot.states[unit_of(self.host.name)] or {}
         moves = [step for step in plan.steps if step.action not in ("voter.add", "voter.remove", "broker.forget")]
         votes = [step for step in plan.steps if step.action in ("voter.add", "voter.remove")]
         forget = [step for step in plan.steps if step.action == "broker.forget"]
         is_lost = "unreachable" in state and not is_running
-        promotion, machine = self._promotion(snapshot, is_running), [] if is_lost else self._machine_steps(state)
+        machine = [] if is_lost else self._machine_steps(state)
         # The spare can restart while the node still serves, or else once the node's replicas have been replaced.
         steps = [*promotion.steps, *moves] if is_running else [*moves, *promotion.steps]
         steps += [*votes, *machine, *forget]
@@ -126,7 +128,8 @@ class MachineDecommission(NamedTuple):
                 pairs.insert(0, edit_step(host, present, edits, "roles", sentence))
             pairs.append(vote_step(host, str(controller_listener(host, {**present, **edits}))))
             changes, steps = zip(*pairs, strict=True)
-            return Plan("", changes, steps, warnings=restart.warnings)
+            voters = {*staying_voters(snapshot.states[QUORUM] or {}, self.operation.node_id), int(host.node_id or 0)}
+            return Plan("", changes, steps, warnings=(*restart.warnings, *rack_warnings(voters, snapshot.brokers)))
         return Plan("", warnings=tuple(refusals))
 
     def _machine_steps(self, state: Mapping[str, Any]) -> list[Step]:
@@ -176,18 +179,32 @@ def _with_present_roles(snapshot: Snapshot, site: QuorumSite) -> Snapshot:
     return snapshot._replace(states={**snapshot.states, QUORUM: {**quorum, "observers": observers}})
 
 
+def _without_successors(snapshot: Snapshot) -> Snapshot:
+    """Return the snapshot in which no observer can take over a vote."""
+    quorum = snapshot.states[QUORUM] or {}
+    observers = [{**node, "listeners": []} for node in quorum["observers"]]
+    return snapshot._replace(states={**snapshot.states, QUORUM: {**quorum, "observers": observers}})
+
+
 def _spares(session: Session, site: QuorumSite, leaving: RemoteHost) -> list[str]:
-    """Return the running machines whose roles allow a vote, if an even number of voters would be left and no observer
-    can vote as it is."""
+    """Return the running machines whose roles allow a vote, if an even number of voters would be left. If an observer
+    can vote without a restart, only machines in a rack with fewer voters are returned."""
     if site.voters is None or leaving.node_id not in site.voters or len(site.voters) % 2 == 0 or len(site.voters) == 1:
         return []
     snapshot = _with_present_roles(observe(session, SnapshotRequest(resources=(QUORUM,))), site)
     quorum = snapshot.states[QUORUM] or {}
-    if successor(quorum, int(leaving.node_id or 0), snapshot.brokers) is not None:
-        return []
+    staying = staying_voters(quorum, int(leaving.node_id or 0))
+
+    def neighbours(node_id: int | None) -> int:
+        return voters_in_rack(int(node_id or 0), staying, snapshot.brokers)
+
     alive = {observer["node_id"] for observer in quorum["observers"] if observer["alive"]} - site.voters.keys()
     installed = site.found.installed()
     hosts = (site.hosts[name] for name in installed)
     able = [host for host in hosts if host.node_id in alive and "controller" in (host.roles or ROLES)]
-    able.sort(key=lambda host: ("controller" not in roles_in(installed[host.name]), host.node_id))
+    if ready := successor(quorum, int(leaving.node_id or 0), snapshot.brokers):
+        able = [host for host in able if neighbours(host.node_id) < neighbours(ready["node_id"])]
+    able.sort(
+        key=lambda host: (neighbours(host.node_id), "controller" not in roles_in(installed[host.name]), host.node_id)
+    )
     return [host.name for host in able]
