@@ -61,6 +61,11 @@ done
 systemctl daemon-reload
 """
 
+_END_ATTEMPTS: Final = """
+[ "$(systemctl is-active "$1")" != activating ] || systemctl stop "$1"
+"""
+"""A unit that fails again and again would use the log directories while they are formatted."""
+
 _WRITE_HISTORY: Final = """
 set -e
 history=$1; shift
@@ -307,6 +312,8 @@ def _install(session: Session, name: str, data: bytes | None, arguments: Install
         if previous:
             run_script(nodes, host, KEEP_FILES, _kept_files(host, previous), "cannot back up the node's files")
         if start := arguments.get("start"):
+            if previous and previous["unit"]:
+                run_script(nodes, host, _END_ATTEMPTS, [host.service], f"cannot stop {host.service}")
             refuse_taken_ports(nodes, host, start["listeners"])
         try:
             _set_up_user(nodes, host, arguments)

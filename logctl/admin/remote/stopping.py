@@ -20,7 +20,7 @@ from logctl.admin.remote.events import last_event
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.services import host_named, service_run
-from logctl.admin.remote.units import StartUnitsArguments, UnitArguments, start_units, uncounted, unit_of
+from logctl.admin.remote.units import StartUnitsArguments, UnitArguments, service_state, start_units, uncounted, unit_of
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed, Unreachable, UsageError
 
 
@@ -47,7 +47,7 @@ class StopRequest(NamedTuple):
             )
         hosts = [listed[name] for name in select(listed, self.nodes)]
         with uncounted(session.deadline), machines_of(session) as nodes:
-            running = [host for host in hosts if service_run(nodes, host)]
+            running = [host for host in hosts if service_run(nodes, host) or service_state(nodes, host)["running"]]
         warnings: tuple[str, ...] = ()
         if running and (found := self._cluster(session)):
             facts, topics = found

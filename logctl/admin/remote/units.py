@@ -73,7 +73,7 @@ def uncounted(deadline: Deadline) -> Iterator[None]:
         deadline.extend(time.monotonic() - began_s)
 
 
-def _service_state(nodes: RemoteNodes, host: RemoteHost) -> dict[str, bool]:
+def service_state(nodes: RemoteNodes, host: RemoteHost) -> dict[str, bool]:
     return query_machine(nodes, host, [script_text("unit_state"), host.service], Deadline(_REMOTE_S))
 
 
@@ -88,7 +88,7 @@ def observe_units(session: Session, names: tuple[str, ...]) -> ObservedStates:
                 machine = survey_of(nodes, host)
                 is_in_use = machine.settings_text is not None or bool(formatted_directories(host, machine))
                 files = {"in_use": is_in_use, "decommissioned": machine.is_decommissioned}
-                states[name] = {**_service_state(nodes, host), **files}
+                states[name] = {**service_state(nodes, host), **files}
             except (Unreachable, DeadlineExceeded) as error:
                 states[name] = {"unreachable": error.message}
     return ObservedStates(states, {})
@@ -105,7 +105,7 @@ def units_start(hosts: Sequence[RemoteHost], cluster_id: str | None) -> Operatio
         changes, sentences, notes, warnings = [], [], [], []
         for host in hosts:
             state = snapshot.states[unit_of(host.name)] or {}
-            if state.get("running"):
+            if state.get("running") and not state.get("starting"):
                 notes.append(f"node {host.node_id} on {host.name} is already running")
                 continue
             if state.get("decommissioned"):
@@ -231,7 +231,7 @@ def disable_unit(session: Session, arguments: UnitArguments, dry: bool) -> Outco
     refuse_while_it_holds(session, node_id)
     with _leaving_machine(session, arguments) as (nodes, host):
         run_script(nodes, host, _DISABLE, [host.service], f"cannot disable {host.service}")
-        _refuse_unit_in_use(host, _service_state(nodes, host))
+        _refuse_unit_in_use(host, service_state(nodes, host))
     return {unit_of(name): None}
 
 
@@ -251,7 +251,7 @@ def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Out
         return {}
     wait_until_fenced(session, node_id)  # the inventory may name another unit than the one that runs the node
     with _leaving_machine(session, arguments) as (nodes, host):
-        _refuse_unit_in_use(host, _service_state(nodes, host))
+        _refuse_unit_in_use(host, service_state(nodes, host))
         places, directories = places_of(host), formatted_directories(host, survey_of(nodes, host))
         words = [str(node_id), str(session.cluster.cluster_id), places.settings, places.removed_settings, *directories]
         kept = query_machine(nodes, host, [script_text("set_aside"), *words], Deadline(_REMOTE_S))["kept"]

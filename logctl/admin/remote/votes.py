@@ -55,6 +55,10 @@ def _voting_directory(cluster: Cluster, node_id: int, deadline: Deadline) -> str
     return next((voter.directory_id for voter in voters if voter.node_id == node_id), None)
 
 
+def _is_observer(cluster: Cluster, directory_id: str | None, deadline: Deadline) -> bool:
+    return any(observer.directory_id == directory_id for observer in describe_quorum(cluster, deadline).observers)
+
+
 def observe_votes(session: Session, names: tuple[str, ...]) -> ObservedStates:
     states: dict[str, State] = {}
     for name in names:
@@ -73,14 +77,19 @@ def add_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     name = arguments["node"]
     voter: VoterArguments = {**_identity(session, name), "listeners": arguments["listeners"]}
     if voter["directory_id"] is None:
-        raise OperationFailed(f"{name} cannot become a quorum voter: its log directories are not formatted")
+        raise OperationFailed(
+            f"{name} cannot become a quorum voter: its log directories are not formatted",
+            f"run `logctl node stop {name}`, and repeat `logctl node install`",
+        )
     deadline.renew()
     backoff = Backoff()
     while (voting := _voting_directory(cluster, voter["node_id"], deadline)) != voter["directory_id"]:
         if voting is None:
             outcomes = add_voter(session, voter, False)
-        else:
+        elif _is_observer(cluster, voter["directory_id"], deadline):
             outcomes = remove_voter(session, {**voter, "directory_id": voting}, False)
+        else:  # a repeated installation restores only a vote that the node still has
+            outcomes = {Resource(_KIND, name): OperationFailed(f"the node on {name} does not follow the quorum")}
         backoff.pause(deadline)
         if deadline.left_s < deadline.timeout_s / 2:
             _raise_refusal(name, outcomes)

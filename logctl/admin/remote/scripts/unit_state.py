@@ -1,4 +1,7 @@
-"""Prints as JSON whether a systemd unit is running, and whether it is enabled."""
+"""Prints as JSON whether a systemd unit is running, is starting, and is enabled.
+
+A unit that fails again and again is running and starting between its attempts.
+"""
 
 import json
 import subprocess
@@ -10,8 +13,10 @@ def systemctl(verb: str, unit: str) -> str:
 
 
 def main(unit: str) -> None:
-    running = systemctl("is-active", unit) in ("active", "activating", "deactivating", "reloading")
-    print(json.dumps({"running": running, "enabled": systemctl("is-enabled", unit).startswith("enabled")}))
+    state = systemctl("is-active", unit)
+    running = state in ("active", "activating", "deactivating", "reloading")
+    enabled = systemctl("is-enabled", unit).startswith("enabled")
+    print(json.dumps({"running": running, "starting": state == "activating", "enabled": enabled}))
 
 
 if __name__ == "__main__":

@@ -7,9 +7,11 @@ from support.fakes.fixed_results import fix_results, offline_session
 from support.fakes.move_snapshots import snapshot
 
 from logctl.admin.contexts.contexts import Context
+from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.target import ConnectionSettings
 from logctl.admin.nodes.rolling import RollingFacts
 from logctl.admin.remote import stopping
+from logctl.admin.remote.units import unit_of, units_start
 from logctl.common.errors import Declined, Unreachable
 
 CONTEXT = Context("site", nodes={f"k{node}": {"node_id": node} for node in range(1, 7)})
@@ -20,10 +22,10 @@ FACTS = RollingFacts(3, {}, frozenset({3, 4, 5}))
 def planned(monkeypatch):
     """Return the plan of a stop. Nodes 1 and 2 have all replicas, node 3 leads the voters, and node 6 is down."""
 
-    def plan(*nodes, blocking=False, answers=True, facts=FACTS):
+    def plan(*nodes, blocking=False, answers=True, facts=FACTS, restarts=False):
         fix_results(
             monkeypatch, stopping, machines_of=nullcontext(), has_listening_server=answers, rolling_facts=facts,
-            look=snapshot(),
+            look=snapshot(), service_state={"running": restarts},
         )  # fmt: skip
         monkeypatch.setattr(stopping, "service_run", lambda _, host: "" if host.node_id == 6 else "7-run")
         session = offline_session()._replace(connection_settings=ConnectionSettings((), context=CONTEXT))
@@ -65,3 +67,14 @@ def test_a_stop_that_cannot_be_checked_needs_blocking_unless_nothing_runs(planne
         planned(1, answers=False)
     assert planned(1, answers=False, blocking=True).warnings
     assert planned(6, answers=False).steps == ()
+
+
+def test_a_unit_between_two_failed_starts_is_stopped(planned):
+    assert planned(6).steps == ()
+    assert [step.arguments["node_id"] for step in planned(6, restarts=True).steps] == [6]
+
+
+@pytest.mark.parametrize(("is_starting", "steps"), [(False, 0), (True, 1)])
+def test_a_unit_between_two_failed_starts_is_not_already_running(is_starting, steps):
+    seen = snapshot()._replace(states={unit_of("k1"): {"running": True, "starting": is_starting}})
+    assert len(units_start([RemoteHost("k1", "k1", node_id=1)], None).plan(seen).steps) == steps
