@@ -302,6 +302,9 @@ def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[str]:
             f"node {host.node_id} on {host.name} loses the broker role at its next restart: "
             f"first move its replicas to other brokers with `logctl node drain {host.node_id}`"
         )
+    for name in ("default.replication.factor", "min.insync.replicas"):
+        if name not in node.settings and before.get(name, "1") != "1":
+            yield f"{host.name}: {name} falls from {before[name]} to the brokers' default, 1"
     if is_secured(before) and (added := set(host_names(host, node.settings)) - set(host_names(host, before))):
         yield f"{host.name} needs a certificate for {', '.join(sorted(added))}: run `logctl node renew-certificates`"
 
