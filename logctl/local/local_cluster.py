@@ -140,8 +140,18 @@ def forget(folder: Path, node_id: int) -> None:
 
 
 def set_aside(log_dir: Path) -> Path:
-    """Rename the directory of a removed node; returns the new path."""
+    """Rename the directory of a removed node, and return the new path. The files of a mount point move into its
+    lost+found, the only folder that a new node accepts in its log directory."""
     endings = chain([""], (f"-{number}" for number in count(2)))
+    if log_dir.is_mount():
+        wanted = (log_dir / "lost+found" / f"removed-{log_dir.name}{ending}" for ending in endings)
+        kept = next(path for path in wanted if not (path / "meta.properties").exists())
+        kept.mkdir(0o700, parents=True, exist_ok=True)
+        # meta.properties moves last, so that a resumed run still finds the node.
+        for path in sorted(log_dir.iterdir(), key=lambda path: path.name == "meta.properties"):
+            if path.name != "lost+found":
+                path.rename(kept / path.name)
+        return kept
     wanted = (log_dir.with_name(f"removed-{log_dir.name}{ending}") for ending in endings)
     kept = next(path for path in wanted if not path.exists())
     log_dir.rename(kept)

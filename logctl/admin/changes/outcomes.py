@@ -60,7 +60,8 @@ def _moved(name: str, seen: Mapping[str, Any]) -> str:
 def _set_aside(log_dir: str, seen: Mapping[str, Any]) -> str:
     """Describe the removal of a node, with the new name of its directory."""
     place = Path(log_dir)
-    kept = sorted(place.parent.glob(f"removed-{place.name}*"), key=lambda path: (len(path.name), path.name))
+    folder = place / "lost+found" if place.is_dir() else place.parent  # a mount point stays
+    kept = sorted(folder.glob(f"removed-{place.name}*"), key=lambda path: (len(path.name), path.name))
     where = f"; its data is kept in {kept[-1]}" if kept else ""
     return f"removed {place.name.replace('-', ' ')} from the cluster{where}"
 

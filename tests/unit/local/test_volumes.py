@@ -11,6 +11,7 @@ from logctl.admin.nodes import start
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Declined
 from logctl.common.node_description import LocalNode
+from logctl.local.local_cluster import identity_of, set_aside
 from logctl.local.volumes import check_volumes, note_volumes
 
 
@@ -64,3 +65,15 @@ def test_node_start_asks_before_a_start_without_the_volume(folder, mounts, monke
     monkeypatch.setattr(start, "start_folder", lambda _folder, flags, _reporter: started.append(flags.yes))
     next(start.start_nodes.function(Mock(deadline=Deadline(30)), step.arguments, False))
     assert started == [not is_mounted]
+
+
+def test_a_removed_node_on_a_mount_point_keeps_its_files_on_that_volume(tmp_path, monkeypatch):
+    (log_dir := tmp_path / "node-4").mkdir()
+    monkeypatch.setattr(type(log_dir), "is_mount", lambda path: path == log_dir)
+    for name in ("removed-node-4", "removed-node-4-2"):
+        (log_dir / "meta.properties").write_text("cluster.id=c\nnode.id=4\n")
+        (log_dir / "orders-0").mkdir()
+        kept = set_aside(log_dir)
+        assert kept == log_dir / "lost+found" / name
+        assert {path.name for path in kept.iterdir()} == {"meta.properties", "orders-0"}
+        assert identity_of(log_dir) is None
