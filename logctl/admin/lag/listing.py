@@ -360,9 +360,14 @@ def waits_without_offset_s(judged: JudgedGroup) -> dict[tuple[str, int], float]:
 
 
 def _reason(verdict: LagVerdict, partitions: Sequence[PartitionLag]) -> str:
-    """Return the verdict's reason, with the records that left the lag because they were given up."""
-    given_up = given_up_text(partitions) if partitions and partitions[0].is_shared else ""
-    return f"{verdict.reason}; {given_up}" if given_up else verdict.reason
+    """Return the verdict's reason, with the records that were given up, or deleted before they were read."""
+    if partitions and partitions[0].is_shared:
+        return "; ".join(filter(None, (verdict.reason, given_up_text(partitions))))
+    lost = sum(entry.lost for entry in partitions)
+    if lost and verdict.word != "expired":
+        deleted = f"{counted(lost, 'record')} deleted before being read"
+        return f"{verdict.reason}; {deleted}, so auto.offset.reset decides where the consumers resume"
+    return verdict.reason
 
 
 def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) -> str | None:
