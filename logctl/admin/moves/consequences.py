@@ -45,8 +45,9 @@ def moved_replica_consequences(plan: Plan, session: Session) -> Iterator[Consequ
     moves: dict[TopicPartition, ReplicaMove] = {}
     for place, before, after in planned:
         partition = present.get(place)
-        if held(place) not in changing and (partition is None or partition.settled == after):
-            continue  # an earlier run of the plan has moved the partition, or its topic was deleted
+        may_be_done = held(place) not in changing or plan.undoes  # by an earlier run, or by a cancelled move
+        if may_be_done and (partition is None or partition.settled == after):
+            continue
         before = before or (partition.settled if partition else after)
         leader = partition.partition.leader if partition else None
         moves[place] = ReplicaMove(
