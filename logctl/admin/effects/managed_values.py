@@ -111,6 +111,7 @@ def _same_change(values: _NewValues, cluster_id: str | None) -> tuple[Journalled
 def _recorded_values(record: JournalledPlan, names: set[str]) -> _NewValues:
     """Return the new values of a readable plan that changes a resource with one of these names."""
     with suppress(UsageError, LookupError, TypeError):
-        if any(change["name"] in names for change in record.document["changes"]):
+        changed = [change["name"] for change in record.document["changes"]]
+        if any(name in names or name.partition(":")[0] in names for name in changed):  # a move changes TOPIC:NUMBER
             return _new_values(record.plan())
     return {}
