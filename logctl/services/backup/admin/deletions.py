@@ -7,7 +7,7 @@ gets. When the undo is planned, its step is replaced with an ordinary restore of
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Final, NotRequired, TypedDict
@@ -70,6 +70,7 @@ class SavedDeletion(TypedDict):
     name: str
     label: str
     closes: NotRequired[bool]  # the topic is closed to producers before the last save
+    brokers: NotRequired[list[int]]  # in an undo: the topic was kept on these brokers
 
 
 def _is_switched_off() -> bool:
@@ -119,7 +120,9 @@ def with_saving(plan: Plan, session: Session) -> Plan:
         if not name or name in unsaved:
             return step
         saved = SavedDeletion(store=location, name=name, label=os.urandom(8).hex())
-        undo = Undo(_UNDELETE, f"restore topic {name} with its records and groups from {url}", saved)
+        placed = _chosen_brokers(topics[name], session.cluster.brokers) if name in topics else []
+        sentence = f"restore topic {name} with its records and groups from {url}"
+        undo = Undo(_UNDELETE, sentence, {**saved, "brokers": placed} if placed else saved)
         if step.action == "topic.delete":
             saved = {**saved, "closes": name not in obstacles}
         return step._replace(
@@ -135,6 +138,13 @@ def with_saving(plan: Plan, session: Session) -> Plan:
             f"replay the records of {join_names(deleted)}; an administrator's `logctl backup create` saves them",
         )
     return plan._replace(steps=tuple(map(saving, plan.steps)), warnings=warnings)
+
+
+def _chosen_brokers(topic: Topic, running: Collection[int]) -> list[int]:
+    """Return the topic's brokers if the topic has replicas enough for all running brokers, and yet avoids some."""
+    replicas = [broker for partition in topic.partitions for broker in partition.replicas]
+    avoids_some = len(replicas) >= len(running) and set(replicas) < set(running)
+    return sorted(set(replicas)) if avoids_some else []
 
 
 def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mapping[str, str]) -> Iterator[str]:
@@ -346,6 +356,11 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         planner = TopicPlanner(session, store, source, TopicOptions())
         restore = planner.plan(step.arguments["store"])
         steps += restore.steps
+        if brokers := ",".join(map(str, step.arguments.get("brokers", ()))):
+            warnings.append(
+                f"the cluster places topic {name} anew; to return the topic to its former brokers, then run "
+                f"`logctl reassign execute --topic {name} --to-brokers {brokers}`"
+            )
         changes |= {change.resource: change for change in restore.changes}
         warnings += [*restore.warnings, *namesakes, *application_warnings(session, store, restore.steps)]
         plan = plan._replace(summary=plan.summary + restore.summary, not_undone=(*plan.not_undone, *planner.left_out))

@@ -124,3 +124,18 @@ def test_clearing_all_throttles_restores_the_minimum_of_an_interrupted_move(run,
     assert run(minimum).out.split() == ["1"]
     run("reassign throttle clear --all -y")
     assert run(minimum).out.split() == ["2"]
+
+
+def test_a_rollback_takes_the_operators_own_move_for_no_revert(run):
+    run("topic alter t --replication-factor 3 --throttle none -y")
+    plan = run("reassign rollback last --allow min-isr --dry-run -o json").json
+    assert "reverted-before" not in [entry["kind"] for entry in plan["consequences"]]
+
+
+def test_the_undo_of_a_deletion_gives_the_way_back_to_the_chosen_brokers(cluster, tmp_path):
+    (tmp_path / "store").mkdir()
+    operator = Operator(tmp_path, cluster[0], LOGCTL_BACKUP_STORE=str(tmp_path / "store"))
+    for line in ("topic create pinned --replica-assignment 1:2,2:1", "topic delete pinned -y"):
+        assert operator.run(line).code == 0
+    warnings = operator.run("audit undo last --dry-run -o json").json["warnings"]
+    assert any("`logctl reassign execute --topic pinned --to-brokers 1,2`" in warning for warning in warnings)
