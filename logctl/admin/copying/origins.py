@@ -117,6 +117,14 @@ def original_of(record: Record) -> tuple[RecordOrigin, int] | None:
     return (origin, offset) if min(origin.partition, offset) >= 0 else None
 
 
+def stated_time_ms(record: Record) -> int:
+    """Return the original's timestamp as the last writer's headers give it, or -1."""
+    writer = _last_writer(record.headers)
+    if writer is None or not writer.timestamp:
+        return -1
+    return _number(writer, _fields(writer, record.headers).get(writer.timestamp), 8)
+
+
 def restored(record: Record) -> Record:
     """Return a dead letter without the headers of its last writer, and with the original's timestamp if a header has
     it. An earlier writer's headers go too if they name the same topic. Otherwise they stay, because the original was
@@ -131,7 +139,7 @@ def restored(record: Record) -> Record:
 def _without_last_writer(record: Record) -> Record:
     writer, headers = _last_writer(record.headers), record.headers
     assert writer
-    timestamp = _number(writer, _fields(writer, headers).get(writer.timestamp), 8) if writer.timestamp else -1
+    timestamp = stated_time_ms(record)
     first = 0
     if writer is _OWN:  # each copy has appended its own origin, and only the last copy is reversed
         first = max(index for index, (name, _) in enumerate(headers) if name == f"{_OWN.prefix}topic")

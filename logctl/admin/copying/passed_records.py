@@ -51,6 +51,12 @@ def superseded_warnings(session: Session, selection: CopySelection, given: dict[
             f"the uncorrected dead letter of {listed(late, 'correction')} has already gone back, and has not failed "
             "again, so the application may process both"
         )
+    if overtaken := selection.overtaken_corrections:
+        offsets = f"{overtaken[0].partition}:{overtaken[0].offset}-{overtaken[0].offset + 1}"
+        yield (
+            f"later records of the same key go back before {listed(overtaken, 'correction')}; if their order matters, "
+            f"first send the key's records one by one, as with --offsets {offsets}, and then add --skip-copied"
+        )
     if not (letters := selection.superseded_letters()):
         return
     finding = (

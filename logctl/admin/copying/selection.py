@@ -49,6 +49,7 @@ class CopySelection:
         self.missing = MissingParts()
         self._superseded: list[DeadLetter] = []
         self.late_corrections: list[DeadLetter] = []
+        self.overtaken_corrections: list[DeadLetter] = []
         self.missing_origins: list[str] = []
         """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
         self._absent: list[str] = []
@@ -140,6 +141,7 @@ class CopySelection:
         patience = self._source.deadline.at_most(self._source.deadline.left_s / 2)
         letters.writers = original_writers(self._source.cluster, letters.equal_originals(), patience)
         self._superseded, self.late_corrections = letters.selected(), letters.late_corrections()
+        self.overtaken_corrections = letters.overtaken_corrections()
         self._source.deadline.renew()
 
     @property

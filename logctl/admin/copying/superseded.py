@@ -17,7 +17,7 @@ from collections.abc import Iterator, Mapping
 from itertools import zip_longest
 from typing import NamedTuple
 
-from logctl.admin.copying.origins import RecordOrigin, original_of, restored
+from logctl.admin.copying.origins import RecordOrigin, original_of, restored, stated_time_ms
 from logctl.wire.records import Record
 
 
@@ -34,14 +34,16 @@ class DeadLetter(NamedTuple):
     content: int
     is_selected: bool
     was_sent: bool
+    key_hash: int | None = None
 
 
 _Failures = list[DeadLetter]
 """The dead letters of one offset of an origin, the oldest first."""
 
 
-Original = tuple[RecordOrigin, int]
-"""A partition of an origin, and an offset."""
+Original = tuple[RecordOrigin, int, int]
+"""A partition of an origin, an offset, and the timestamp in the headers or -1. An origin that was created again uses
+its offsets a second time."""
 
 
 class SupersededLetters:
@@ -56,8 +58,9 @@ class SupersededLetters:
             return
         place = record.timestamp, record.offset, partition, original[0].topic
         content = hash((record.key, record.value))
-        letter = DeadLetter(*place, restored(record).timestamp, content, is_selected, was_sent)
-        self._by_original.setdefault(original, []).append(letter)
+        key_hash = None if record.key is None else hash(record.key)
+        letter = DeadLetter(*place, restored(record).timestamp, content, is_selected, was_sent, key_hash)
+        self._by_original.setdefault((*original, stated_time_ms(record)), []).append(letter)
 
     def selected(self) -> list[DeadLetter]:
         """Return the superseded dead letters that the copy would send."""
@@ -75,6 +78,21 @@ class SupersededLetters:
             if content in sent and not later_failures:
                 late += [letter for letter in failures if letter.is_selected and letter.content not in sent]
         return sorted(late)
+
+    def overtaken_corrections(self) -> list[DeadLetter]:
+        """Return the corrections that the copy would send after a dead letter of a later original with their key."""
+        sent: list[tuple[DeadLetter, Original, bool]] = []
+        for original, failures in self._by_original.items():
+            content = min(failures).content
+            chosen = (letter for letter in failures if letter.is_selected and letter.key_hash is not None)
+            sent += ((letter, original, letter.content != content) for letter in chosen)
+        overtaken, latest_offsets = [], dict[object, int]()
+        for letter, (origin, offset, _), is_correction in sorted(sent, key=lambda entry: entry[0].offset):
+            stream = letter.partition, origin, letter.key_hash
+            latest_offsets[stream] = max(offset, latest_offsets.get(stream, offset))
+            if is_correction and offset < latest_offsets[stream]:
+                overtaken.append(letter)
+        return overtaken
 
     def equal_originals(self) -> list[Original]:
         """Return the originals that have the content and the timestamp of another, if the copy would send any."""

@@ -46,3 +46,30 @@ def test_equal_originals_are_one_record_if_different_producers_wrote_them(letter
         found.add(0, Record(offset, 1000, b"k", value.encode(), headers), is_selected=True, was_sent=False)
     found.writers = {original: (ord(name), 0) for original, name in zip(found.equal_originals(), writers, strict=False)}
     assert sorted(set(range(len(words))) - {letter.offset for letter in found.selected()}) == sent
+
+
+def test_an_offset_of_a_recreated_origin_is_another_original():
+    letters = SupersededLetters()
+    for offset, original in enumerate((ORIGINAL, ORIGINAL._replace(timestamp=5000, value=b"other"))):
+        letter = Record(offset, 9000, original.key, original.value, origin_headers(("pay", 2), original))
+        letters.add(0, letter, is_selected=True, was_sent=False)
+    assert letters.selected() == []
+
+
+@pytest.mark.parametrize(
+    ("letters", "overtaken"),
+    [
+        pytest.param("k:bad@0 k:next@1 k:good@0", [2], id="a later record of the key"),
+        pytest.param("k:bad@0 j:next@1 k:good@0", [], id="another key"),
+        pytest.param("k:first@0 k:bad@1 k:good@1", [], id="the key's last record"),
+        pytest.param(":bad@0 :next@1 :good@0", [], id="no keys"),
+        pytest.param("k:bad@0 k:next@1 k:bad@0", [], id="no correction"),
+    ],
+)
+def test_a_correction_behind_later_records_of_its_key_is_named(letters, overtaken):
+    found = SupersededLetters()
+    for offset, word in enumerate(letters.split()):
+        key, value, original = word.replace("@", ":").encode().split(b":")
+        headers = origin_headers(("pay", 2), ORIGINAL._replace(offset=int(original)))
+        found.add(0, Record(offset, 1000, key or None, value, headers), is_selected=True, was_sent=False)
+    assert [letter.offset for letter in found.overtaken_corrections()] == overtaken
