@@ -110,6 +110,22 @@ class FieldSample:
                 )
         return list(map(neutral, notes.values()))
 
+    def spelling_notes(self) -> list[str]:
+        """Return a sentence for each field that only some records have, while others have its name with other capitals
+        or underscores, as Protobuf's customer_id beside JSON's customerId."""
+        notes, searched = {}, {term.name.removeprefix("value:") for term in self.terms}
+        for term in self.terms:
+            if (path := term.field.path) is None:
+                continue
+            documents = self._documents(self._sampled(), term.field.part)
+            lacking = [document for document in documents if not path.found(document)]
+            root, name = "key:$" if term.field.part == KEY else "$", term.name.removeprefix("value:")
+            known = {other for document in lacking for other in islice(_paths(document, root), _NAMES_MAX)}
+            others = sorted(other for other in known - searched if _bare(other) == _bare(name))
+            if others and len(lacking) < len(documents):
+                notes[name] = f"some records have {others[0]} in place of {name}: search for both with 'or'"
+        return list(map(neutral, notes.values()))
+
     def symbol_notes(self) -> list[str]:
         """Return a sentence for each field whose values are a few names, as those of an enum, and which is compared
         with a number or with such a name in another case."""
@@ -160,6 +176,10 @@ class FieldSample:
         root = "key:$" if field.part == KEY else "$"
         names = {path for document in documents for path in islice(_paths(document, root), _NAMES_MAX)}
         return _missing(len(documents), "field", term.name.removeprefix("value:"), names)
+
+
+def _bare(name: str) -> str:
+    return name.replace("_", "").casefold()
 
 
 def _is_small(record: Record) -> bool:

@@ -100,7 +100,7 @@ class RecordSelection:
         """Return the sentences that qualify the result of a finished search."""
         advice = self._sample.negation_advice() if has_matches else self.no_match_advice()
         of_text = field_note(self.tree, has_matches=has_matches)
-        of_fields = *self._sample.partial_field_notes(), *self._sample.symbol_notes()
+        of_fields = *self._sample.partial_field_notes(), *self._sample.spelling_notes(), *self._sample.symbol_notes()
         return list(filter(None, (self.mask_note, advice, of_text, *of_fields)))
 
     def _keep_sampling(self, keep: Keep, record: Record) -> bool:
