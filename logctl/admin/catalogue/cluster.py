@@ -241,6 +241,8 @@ def health(
         raise UsageError(f"--full {full}: expected a percentage from 1 to 100")
     if fail_on and session.watched:
         raise UsageError("--fail-on sets the exit code of a single run", "leave out --watch or --fail-on")
+    if checks and max_silence:
+        raise UsageError("--max-silence cannot be combined with named checks", "leave out the checks' names")
     if checks and "open-transactions" not in checks:
         given = {"--transaction-age": transaction_age != "5m"}
         warn_of_unused(session.front_end.warn, "without the check open-transactions", given)

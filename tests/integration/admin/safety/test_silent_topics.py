@@ -11,6 +11,12 @@ from logctl.admin.records.last_write import LastWrite
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 
 
+@pytest.fixture
+def logctl(new_colleague):
+    """Return an operator on a node of this module, whose health no other test has spoilt."""
+    return new_colleague()
+
+
 def silent(result):
     [item] = json.loads(result.out)["clusters"]
     return [(cause["title"], cause["severity"]) for cause in item["causes"] if cause["kind"] == "topic-silent"]
@@ -31,7 +37,7 @@ def test_a_single_run_cannot_judge_a_topic_without_records(logctl):
     assert "the topic was never written" in logctl("cluster health --max-silence @=1h", 4).out
 
 
-@pytest.mark.parametrize("text", ["orders", "orders=10", "=10m", "orders=0s", "a,b=10m"])
+@pytest.mark.parametrize("text", ["orders", "orders=10", "=10m", "orders=0s", "a,b=10m", "orders=10m controller"])
 def test_a_wrong_limit_is_refused(logctl, text):
     assert "--max-silence" in logctl(f"cluster health --max-silence {text}", 2).err
 
