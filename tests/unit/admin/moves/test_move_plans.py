@@ -314,7 +314,8 @@ def test_only_the_default_throttle_is_dropped_where_it_is_not_permitted(command,
 
 def test_a_denied_topic_that_does_not_move_leaves_the_default_throttle():
     plan = planned("node drain", with_state(THROTTLE_ACCESS, topics={"z"}), node=2)
-    assert (plan.steps[0].action, plan.warnings) == ("throttles.set", ())
+    [only_warning] = plan.warnings
+    assert (plan.steps[0].action, only_warning.endswith("--cordon")) == ("throttles.set", True)
 
 
 def test_only_the_same_command_continues_a_plan():

@@ -68,7 +68,7 @@ def test_a_result_loses_no_column_while_its_query_runs():
 def test_a_query_that_would_double_results_needs_a_confirmation(monkeypatch, new, filled, earlier, asks):
     fix_results(monkeypatch, create, read_definitions=definitions_of(), type_lookup=None, SampleChecks=None)
     fix_results(monkeypatch, create, refuse_author_without_rights=None, grant_plan=Plan(""))
-    fix_results(monkeypatch, create._DefinitionDraft, _settings_of={})
+    fix_results(monkeypatch, create.DraftTopics, settings_of={})
     fix_results(monkeypatch, create.Replacements, edit_plans=[])
     fix_results(monkeypatch, new_queries, service_warnings=[])
     monkeypatch.setattr(new_queries, "find_topic", lambda _, name: listed_topic(name))
