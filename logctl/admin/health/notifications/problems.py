@@ -47,7 +47,7 @@ class Problem(NamedTuple):
     `title`: as last announced. The end repeats that title, because a repair can change the cause's own title.
     `usual_s`: the wait that a group's habits explained when the cause was first reported.
     `reported_ms`: the minute of the last round that reported the cause; 0 in the state of an earlier release.
-    `paused_ms`: since when a group whose loss of records was announced has lost no further records."""
+    `paused_ms`: since when an announced loss of records, or risk of a loss, has not been reported."""
 
     cause: Cause
     seen_ms: int
@@ -198,14 +198,16 @@ def _reported(problem: Problem | None, causes: Sequence[Cause], health: WatchRou
 
 
 def _with_paused_loss(problem: Problem, causes: Sequence[Cause], now_ms: int) -> Problem:
-    """Return the problem without its announced loss once that loss has paused, so that a further loss is news."""
+    """Return the problem without an announced loss or risk of a loss that has paused, so that its return is news."""
     is_critical = any(cause["severity"] == "critical" for cause in causes)
-    if is_critical or not (problem.was_losing and problem.was_critical):
+    is_losing = any(cause["kind"] == _LOSING for cause in causes)
+    has_eased = problem.was_losing and (not is_losing or (problem.was_critical and not is_critical))
+    if not has_eased:
         return problem._replace(paused_ms=None)
     paused_ms = problem.paused_ms or now_ms
     if now_ms - paused_ms < _LOSS_PAUSE_MS:
         return problem._replace(paused_ms=paused_ms)
-    return problem._replace(was_critical=False, paused_ms=None)
+    return problem._replace(was_critical=is_critical, was_losing=is_losing, paused_ms=None)
 
 
 def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound) -> tuple[Problem, Transition | None]:

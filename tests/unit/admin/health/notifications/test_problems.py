@@ -241,3 +241,10 @@ def test_a_loss_of_records_is_announced_again_after_a_pause():
     assert watch(9, LOSING | CRITICAL) + watch(2, LOSING) + watch(2, LOSING | CRITICAL) == ["began"]
     assert watch(9, SLOW) == []
     assert watch(9, LOSING | CRITICAL) == ["worsened"]
+
+
+def test_a_risk_of_a_loss_is_announced_again_after_a_pause():
+    watch = Watch()
+    assert watch(9, LOSING) + watch(2, SLOW) + watch(2, LOSING) == ["began"]
+    assert watch(9, SLOW) == []
+    assert watch(9, LOSING) == ["worsened"]
