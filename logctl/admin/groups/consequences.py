@@ -203,6 +203,8 @@ def _rejoining(
     message = f"group {group} loses {counted(members, 'member')}; running consumers rejoin at the new offsets"
     if at_most:
         message += f", which rewinds a consumer that has read past its commit by up to {counted(at_most, 'record')}"
+    if deleted := sum(max(0, logs[at].first - old[at]) for at in new if at in old and at in logs):
+        message += f"; they discard up to {counted(deleted, 'deleted record')} that they may still hold in memory"
     yield warning("members-removed", message, group=group, members=members, remaining=0, repeated_at_most=at_most)
 
 

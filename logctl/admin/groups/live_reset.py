@@ -27,7 +27,8 @@ from logctl.client.routing import refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
-_ATTEMPTS: Final = 20
+_ATTEMPTS: Final = 50
+"""The attempts outlast the first rebalance of a group, which waits for group.initial.rebalance.delay.ms (3 s)."""
 _PAUSE_S: Final = 0.1
 
 Offsets = Mapping[TopicPartition, int]

@@ -219,7 +219,7 @@ def test_no_member_is_removed_if_the_group_has_passed_every_offset(monkeypatch):
 
 @pytest.mark.parametrize(
     ("code", "attempts"),
-    [(errors.UNKNOWN_MEMBER_ID, 20), (errors.REBALANCE_IN_PROGRESS, 20), (errors.GROUP_AUTHORIZATION_FAILED, 1)],
+    [(errors.UNKNOWN_MEMBER_ID, 50), (errors.REBALANCE_IN_PROGRESS, 50), (errors.GROUP_AUTHORIZATION_FAILED, 1)],
 )
 def test_a_refused_live_reset_fails_and_is_repeated_only_for_rejoining_members(monkeypatch, code, attempts):
     commit = live_group(monkeypatch, [], code)
