@@ -21,6 +21,7 @@ from logctl.admin.groups.share_listing import (
 )
 from logctl.admin.lag.words import (
     FASTER_CONSUMERS,
+    KEEP_RUNNING,
     STALL_ADVICE,
     Level,
     Progress,
@@ -379,6 +380,8 @@ def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) ->
         return None
     if verdict.word in ("behind", "falling-behind") and not entry.is_shared and group.is_fully_scaled:
         return FASTER_CONSUMERS
+    if verdict.word == "expired" and not entry.is_shared and (group.group.members or entry.skipped):
+        return "extend the retention; the consumers have resumed" if entry.skipped else KEEP_RUNNING
     return remedy_of(verdict.word, group.group.name, entry.topic, entry.partition, entry.is_shared)
 
 

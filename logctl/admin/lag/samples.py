@@ -16,7 +16,7 @@ from logctl.admin.lag.trend import HISTORY_S, latest_until, thin
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, offset_array
 from logctl.client.positions import TopicPartition
 
-_LOSS_SHOWN_S: Final = 300.0
+LOSS_SHOWN_S: Final = 300.0
 _JUMP_S: Final = 60.0
 """A member has jumped over deleted records if they are more than the member reads in this time."""
 _AGING_S: Final = 20.0
@@ -40,7 +40,7 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
     _follow_positions(evidence, before, step_s, uncounted_s)
     settle_resets(evidence)
     if evidence.losses:
-        recent = {place: loss for place, loss in evidence.losses.items() if at_s - loss[0] < _LOSS_SHOWN_S}
+        recent = {place: loss for place, loss in evidence.losses.items() if at_s - loss[0] < LOSS_SHOWN_S}
         rows = (row._replace(skipped=recent.get(row[:2], (0, 0))[1]) for row in evidence.lag.partitions)
         evidence.lag, evidence.losses = lag._replace(partitions=tuple(rows)), recent
     samples = evidence.samples

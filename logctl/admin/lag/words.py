@@ -56,6 +56,10 @@ STALL_ADVICE: Final[Mapping[str | None, str]] = {
     "rebalancing": "check the members' logs for crashes, and for polls that take longer than max.poll.interval.ms",
 }
 """For the stalls in which the next record is unknown, or not at fault."""
+KEEP_RUNNING: Final = (
+    "extend the retention; running consumers may still hold these records in memory, so reset the group to the "
+    "earliest offset only if its commits have stopped"
+)
 MORE_MEMBERS: Final = "add members, also beyond the number of partitions, or raise share.partition.max.record.locks"
 FEWER_REDELIVERIES: Final = (
     "check why the members release records; if jobs outlast their locks, raise share.record.lock.duration.ms"

@@ -90,12 +90,14 @@ def _in_force(limits: EmergencyLimits, rules: RetentionRules) -> EmergencyLimits
     return limits._replace(settings=settings) if rules.deletes and settings.keys() - {"segment.bytes"} else None
 
 
-def longer_retention(evidence: Evidence, topic: str) -> list[Remedy]:
-    """Return the remedies that raise each limit of a topic that has deleted unread records."""
+def longer_retention(evidence: Evidence, topic: str, unread_age_ms: int | None = None) -> list[Remedy]:
+    """Return the remedies that raise each limit of a topic that has deleted unread records. A retention of three times
+    the unread records' age is long enough."""
     if topic in evidence.emergency_limits:
         return restoring_remedies(topic, evidence.emergency_limits[topic])
     rules, longer = evidence.retention.get(topic), {}
-    if rules and rules.deletes and rules.retention_ms >= 0:
+    is_ample = rules is not None and unread_age_ms is not None and rules.retention_ms >= 3 * unread_age_ms
+    if rules and rules.deletes and rules.retention_ms >= 0 and not is_ample:
         longer["retention.ms"] = duration_setting(max(3 * rules.retention_ms, SHORT_RETENTION_MS))
     if rules and rules.deletes and rules.retention_bytes >= 0:
         longer["retention.bytes"] = size_setting(3 * rules.retention_bytes)

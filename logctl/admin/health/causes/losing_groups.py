@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
@@ -22,15 +22,13 @@ from logctl.admin.health.causes.model import (
     change_remedy,
 )
 from logctl.admin.health.causes.settings import duration_setting
+from logctl.admin.lag.samples import LOSS_SHOWN_S
 from logctl.admin.lag.words import (
     FASTER_CONSUMERS,
 )
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, with_noun
 from logctl.client.positions import by_topic
-
-if TYPE_CHECKING:
-    pass
 
 _HOUR_MS: Final = 3_600_000
 
@@ -54,12 +52,16 @@ def loss_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
     if behind[0][0].is_shared:
         hint, remedies = "extend the retention; the share group resumes at the first offset by itself", []
     elif all(entry.skipped for entry, _ in behind):
-        hint = "the consumers have resumed; with auto.offset.reset=latest they have also skipped records that still "
-        hint, remedies = f"{hint}exist, which `logctl group reset --to-earliest` delivers", []
+        hint = (
+            f"the consumers have resumed, and the loss is reported for {duration_text(LOSS_SHOWN_S * 1000)}; if they "
+        )
+        hint, remedies = f"{hint}use auto.offset.reset=latest, they have also skipped records that still exist", []
     elif backlog.members:
         hint = "running consumers may still hold these records in memory, and a reset or a restart would discard them; "
         hint, remedies = f"{hint}reset the group to the earliest offset only if its commits have stopped", []
-    extensions = [remedy for topic in numbers for remedy in longer_retention(evidence, topic)]
+    extensions = [
+        remedy for topic in numbers for remedy in longer_retention(evidence, topic, _age_ms(evidence, backlog, topic))
+    ]
     if extensions and not behind[0][0].is_shared:
         hint += "; extend the retention, or further records are lost while the group is behind"
     return cause(
@@ -75,6 +77,12 @@ def loss_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
         extent_text=f"{lost:,} lost",
         extent=2,  # a mute of the warning before the loss must not cover the loss
     )
+
+
+def _age_ms(evidence: Evidence, backlog: Backlog, topic: str) -> int | None:
+    """Return the age of the group's oldest unread record in a topic, if that is known."""
+    times_ms = [entry.oldest_ms for entry, _ in backlog.partitions if entry.topic == topic and entry.oldest_ms]
+    return evidence.now_ms - min(times_ms) if times_ms else None
 
 
 def _way_to_catch_up(backlog: Backlog) -> str:

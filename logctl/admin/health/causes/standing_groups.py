@@ -6,7 +6,7 @@ A share group is never offered a reset: that would deliver the finished records 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.health.causes.backlog_wording import (
     STALL_TITLES,
@@ -34,9 +34,12 @@ from logctl.admin.lag.words import (
 )
 from logctl.admin.listings.units import rate_count_text
 from logctl.admin.listings.wording import counted
+from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag_figures import PartitionLag
+
+_DEAD_LETTER_ENDINGS: Final = ("dlt", "dlq")
 
 
 def stalled_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
@@ -196,13 +199,18 @@ def stopped_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
     is_written = any(verdict.produce_rate or verdict.progress == "lag-growing" for _, verdict in stuck)
     is_lasting = any(verdict.is_confirmed for _, verdict in stuck)
     unread = backlog.partitions  # includes the backlogs that are too recent for a verdict
+    hint = f"start the group's consumers; if the group is a job that runs at intervals, {delay_advice(backlog)}"
+    topic = stuck[0][0].topic
+    if topic.lower().endswith(_DEAD_LETTER_ENDINGS):
+        redrive = shell_words.join(["logctl", "record", "copy", topic, "--to-origin", "--group", backlog.group])
+        hint = f"dead letters wait; if the group belongs to a redrive, run `{redrive}`; otherwise {hint}"
     return cause(
         "group-stopped",
         "warning" if (is_written or backlog.has_quit) and is_lasting else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} has no members",
         f"no members, {_unread_text(evidence, backlog, unread)}",
-        hint=f"start the group's consumers; if the group is a job that runs at intervals, {delay_advice(backlog)}",
+        hint=hint,
         effects=partition_effects(unread),
         remedies=_record_remedies(backlog, oldest_of(stuck)[0], "show what waits until consumers are started"),
     )

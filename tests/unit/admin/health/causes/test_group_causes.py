@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+from types import SimpleNamespace
 
 import pytest
 from support.fakes.cluster_views import (
@@ -34,6 +35,7 @@ from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.causes.services import ServiceCode
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.health.monitor import HealthReport
+from logctl.admin.lag import listing as lag_listing
 from logctl.admin.lag.alerts import worst_first
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.listings.units import iso_time
@@ -375,15 +377,37 @@ def test_a_stopped_group_counts_also_its_recent_backlogs():
 
 def test_a_loss_is_not_called_healthy_in_a_pipe_and_its_remedy_extends_the_retention():
     found = causes(
-        backlogs=[backlog("expired", start=5100)], retention={"orders": RetentionRules(retention_ms=HOUR_MS)}
+        backlogs=[backlog("expired", start=5100, age_ms=HOUR_MS)],
+        retention={"orders": RetentionRules(retention_ms=HOUR_MS)},
     )
     assert re.match(r"cluster .* needs attention: ", health_lines(found)[0])
     assert [remedy["change"] for remedy in found[0]["remedies"]] == ["config set"]  # members may hold the records
     stopped = causes(
-        backlogs=[backlog("expired", member=None, start=5100)],
+        backlogs=[backlog("expired", member=None, start=5100, age_ms=HOUR_MS)],
         retention={"orders": RetentionRules(retention_ms=HOUR_MS)},
     )
     assert [remedy["change"] for remedy in stopped[0]["remedies"]] == ["group reset", "config set"]
+
+
+def test_a_retention_far_beyond_the_unread_records_is_not_extended_again():
+    retention = {"orders": RetentionRules(retention_ms=3 * HOUR_MS)}
+    [found] = causes(backlogs=[backlog("expired", start=5100, age_ms=HOUR_MS)], retention=retention)
+    assert (found["remedies"], "further records are lost" in found["hint"]) == ([], False)
+
+
+@pytest.mark.parametrize(("topic", "is_redrive"), [("orders-dlt", True), ("orders.DLQ", True), ("orders", False)])
+def test_a_stopped_group_on_dead_letters_gets_the_command_of_a_redrive(topic, is_redrive):
+    stopped = backlog("stopped", member=None)
+    [(entry, verdict)] = stopped.partitions
+    [found] = causes(backlogs=[stopped._replace(partitions=((entry._replace(topic=topic), verdict),))])
+    assert (f"logctl record copy {topic} --to-origin --group fraud" in found["hint"]) == is_redrive
+
+
+@pytest.mark.parametrize(("has_members", "skipped", "resets"), [(False, 0, True), (True, 0, False), (False, 9, False)])
+def test_group_lag_offers_a_reset_after_a_loss_only_to_consumers_that_do_not_run(has_members, skipped, resets):
+    [(entry, verdict)] = backlog("expired", start=5100).partitions
+    group = SimpleNamespace(group=SimpleNamespace(name="fraud", members=["m"] * has_members))
+    assert ("--to-earliest" in lag_listing._remedy(group, entry._replace(skipped=skipped), verdict)) == resets
 
 
 def test_the_text_counts_problems_leads_with_losses_and_does_not_repeat_itself():
