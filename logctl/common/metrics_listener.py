@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
-
-if TYPE_CHECKING:
-    pass
+from typing import Final
 
 SETTING: Final = "metrics.listener"
 PASSWORD_SETTING: Final = "metrics.password.file"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import Annotated, TypedDict
 
 from logctl.admin.catalogue.read_registry import BY_GROUP, RowsFact
 from logctl.admin.groups.listing import (
@@ -11,9 +11,6 @@ from logctl.admin.groups.listing import (
 )
 from logctl.admin.lag.alerts import lag_with_blocked
 from logctl.admin.lag.listing import LaggingGroup
-
-if TYPE_CHECKING:
-    pass
 
 
 class GroupFacts(TypedDict):
