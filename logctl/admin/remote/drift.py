@@ -20,7 +20,7 @@ from logctl.admin.nodes.overridden_settings import RunningSettings, overrides
 from logctl.admin.remote.drift_listing import DRIFT, ListedMachineBuild, MachineDifference
 from logctl.admin.remote.file_edits import masked, setting_lines, unit_entries
 from logctl.admin.remote.install_request import inventory_context
-from logctl.admin.remote.lost_machines import lost_among
+from logctl.admin.remote.lost_machines import lost_among, warn_of_unlisted
 from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.node_checks import mistake_text, setting_mistakes, uncertified
@@ -61,6 +61,8 @@ def drift_view(session: Session, names: Sequence[str], *, must_be_complete: bool
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))
     lost = set() if names else lost_among(session, hosts, found.failures)
+    if not names:
+        warn_of_unlisted(session, hosts)
     failures = {name: error for name, error in {**found.failures, **builds.failures}.items() if name not in lost}
     for name, machine in found.machines.items():
         for mistake in setting_mistakes(hosts[name], machine, hosts[name].settings):

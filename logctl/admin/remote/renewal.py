@@ -31,7 +31,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.file_edits import unit_entries
 from logctl.admin.remote.install_request import inventory_context
-from logctl.admin.remote.lost_machines import lost_among
+from logctl.admin.remote.lost_machines import lost_among, warn_of_unlisted
 from logctl.admin.remote.machines import machines_of, observe_each, query_machine, write_secret
 from logctl.admin.remote.node_files import EngineFlags, places_of
 from logctl.admin.remote.node_settings import host_names, is_secured, tls_listeners
@@ -89,7 +89,7 @@ class RenewalRequest(NamedTuple):
             _refuse_unsecured(machines)
             security.check({name: machine.truststore or "" for name, machine in machines.items()})
             renewed = tuple(_RenewedNode.of(nodes, hosts[name], machine) for name, machine in machines.items())
-        session.deadline.renew()
+        warn_of_unlisted(session, hosts)  # a cluster that has answered also gets the entry in its shared journal
         stale = [node.host.name for node in renewed if node.needs_restart] if self.restarts else []
         restart = self._restart(session, stale) if stale else None
         return _Renewal(renewed, security, self.days, restart, security.expiry_warnings(self.days))

@@ -75,3 +75,12 @@ def test_a_decommission_disables_the_unit_unless_the_machine_is_lost(monkeypatch
     plan = MachineDecommission(operation, HOSTS["k2"], QuorumSite(HOSTS, SiteSurvey({}, {}), None), ()).plan(seen)
     assert [step.action for step in plan.steps] == ["unit.disable", "unit.set-aside"] * disables + ["broker.forget"]
     assert any("logctl node decommission 2" in warning for warning in plan.warnings) != disables
+
+
+@pytest.mark.parametrize(("running", "warnings"), [({1, 2}, 0), ({1}, 0), ({1, 2, 3}, 1)])
+def test_a_running_broker_outside_the_inventory_is_named(monkeypatch, running, warnings):
+    fix_results(monkeypatch, lost_machines, has_listening_server=True)
+    session = offline_session()
+    session.cluster.refresh = Mock(return_value=SimpleNamespace(brokers=dict.fromkeys(running)))
+    lost_machines.warn_of_unlisted(session, HOSTS)
+    assert session.cluster.warn_operator.call_count == warnings
