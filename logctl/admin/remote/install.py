@@ -240,6 +240,8 @@ class InstallNodes(NamedTuple):
             risk = max(risk, node.formatting.risk)
         if handover:
             sentence += f", and change the owner of the node's files from {handover['from']} to {run_as}"
+        if previous and before["service"] != "active":
+            sentence += ", and start the stopped node"
         undo = _undo(host, previous, handover)
         step = Step(install.name, sentence, arguments, risk, (Resource(KIND, host.name),), undo)
         if node.topic_defaults is None:
@@ -351,5 +353,7 @@ def _undo(host: RemoteHost, previous: Mapping[str, Any] | None, handover: Mappin
     service = "without restarting" if previous["service"] == "active" else "and stop"
     files = f"the files that {host.name} had before the installation"
     sentence = f"restore {files}, {service} {host.service}"
+    if previous["service"] != "active":
+        sentence += ", even if that interrupts clients; `logctl node stop --dry-run` checks that"
     arguments: RestoreArguments = {"node": host.name, "previous": previous, "handover": handover}
     return Undo(restore.name, sentence, arguments, Risk.DISRUPTIVE)

@@ -28,7 +28,7 @@ from logctl.admin.remote.login_checks import refuse_lost_login
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.membership import Membership, initial_voters, membership_for, running_membership, static_voters
 from logctl.admin.remote.moved_addresses import moved_controller_warnings, moved_id_warnings
-from logctl.admin.remote.node_checks import mistake_text, setting_mistakes
+from logctl.admin.remote.node_checks import mistake_text, refuse_unknown_client_listener, setting_mistakes
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.node_settings import (
     BOOTSTRAP_SERVERS,
@@ -305,6 +305,8 @@ class _Site:
         roles, is_new = roles_in(settings), host.name in self._new
         if is_new:
             self._check_protection(host, settings)
+            peers = (file for name, file in self._found.installed().items() if name != host.name)
+            refuse_unknown_client_listener(host, settings, peers)
         if is_secured(settings) and NODE_PRINCIPAL not in map(str.strip, settings.get("super.users", "").split(";")):
             raise UsageError(f"super.users of {host.name} lacks {NODE_PRINCIPAL}, the principal of the nodes")
         if mechanism := self._login_mechanism():

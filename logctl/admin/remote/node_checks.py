@@ -3,13 +3,21 @@ lost+found in a log directory, and a certificate that lacks an advertised name."
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import ip_address
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.file_edits import unit_entries
 from logctl.admin.remote.node_files import EngineFlags, directories_in
-from logctl.admin.remote.node_settings import advertised_listeners, is_secured, roles_in, tls_listeners
+from logctl.admin.remote.node_settings import (
+    Settings,
+    advertised_listeners,
+    broker_listener_names,
+    client_listener,
+    is_secured,
+    roles_in,
+    tls_listeners,
+)
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.common.errors import Declined, UsageError
 from logctl.common.system import shell_words
@@ -84,3 +92,16 @@ def lost_and_found(host: RemoteHost, machine: MachineSurvey, settings: Mapping[s
         f"{shell_words.join(paths)}`; "
         "for a new node, name a subfolder of the mount point in `directories`",
     )
+
+
+def refuse_unknown_client_listener(host: RemoteHost, settings: Settings, peers: Iterable[Settings]) -> None:
+    """Raise Declined if no other broker has the name of a new broker's client listener. A client learns only of the
+    brokers that have the listener through which the client has connected."""
+    brokers = [peer for peer in peers if "broker" in roles_in(peer)]
+    listener = client_listener(host, settings)
+    if brokers and listener and not any(listener.name in broker_listener_names(peer) for peer in brokers):
+        raise Declined(
+            f"no other broker has the listener {listener.name} of {host.name}, so clients would see only a part of "
+            "the cluster",
+            f"give {host.name} the listener names of the other brokers: {', '.join(broker_listener_names(brokers[0]))}",
+        )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
@@ -11,8 +12,14 @@ from logctl.admin.contexts.contexts import path
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.remote.fatal_line import with_fatal_line
-from logctl.admin.remote.node_checks import lost_and_found, mistake_text, setting_mistakes
+from logctl.admin.remote.node_checks import (
+    lost_and_found,
+    mistake_text,
+    refuse_unknown_client_listener,
+    setting_mistakes,
+)
 from logctl.admin.remote.survey import MachineSurvey
+from logctl.common.errors import Declined
 
 HOST = RemoteHost("k1", "10.0.0.1")
 BOTH = {"logctl", "apache"}
@@ -72,3 +79,14 @@ def test_context_show_has_the_merged_fields_of_each_node() -> None:
     assert context["node_fields"] == {"k1": {"user": "ops", "rack": "b", "roles": ["broker"], "settings": settings}}
     shown = run_command("context", "show", "prod")
     assert "rack=b roles=broker" in shown.out + shown.err
+
+
+@pytest.mark.parametrize(
+    ("name", "peers", "is_refused"), [("SASL_SSL", 1, False), ("CLIENTS", 1, True), ("CLIENTS", 0, False)]
+)
+def test_a_new_broker_needs_the_client_listener_of_its_peers(name, peers, is_refused):
+    def settings(listener):
+        return {"process.roles": "broker", "listeners": f"{listener}://:9092,INTERNAL://:9094"}
+
+    with pytest.raises(Declined, match="CLIENTS") if is_refused else nullcontext():
+        refuse_unknown_client_listener(RemoteHost("k4", "k4"), settings(name), [settings("SASL_SSL")] * peers)
