@@ -137,7 +137,7 @@ def abandoned_cause(work: StoppedWork, closed_topics: Sequence[ClosedTopic] = ()
         remedies.insert(0, change_remedy("remove the throttle", "reassign throttle clear"))
     hint = "to finish the change, repeat its command: the journal keeps no password" if work.needs_password else ""
     if not work.record:
-        hint = "for a playbook that `logctl playbook list` does not show, add --playbook FILE with your own copy"
+        hint = "on another machine than the run's, add --playbook with the playbook's name or your own copy of its file"
     elif work.is_only_listed:
         hint = f"only the machine of {work.by} can resume or undo this change; on another machine, repeat its command"
     left = f", and has left {work.leftover}" if work.leftover else ""
