@@ -26,3 +26,10 @@ def rules(text):
 def test_other_topics_are_named_if_their_last_group_or_id_goes(kept, removed, stranded):
     transition = AclTransition(rules(f"{kept} {removed}"), (), rules(removed), AuthorizerSettings())
     assert [name for found in stranded_topics(transition) for name in found.fields["resources"]] == stranded
+
+
+def test_a_group_that_everyone_may_read_strands_nobody():
+    everyone = [rule._replace(principal="User:*") for rule in rules("group:shared:read")]
+    removed = rules("topic:pay:read group:g:read")
+    transition = AclTransition([*rules("topic:orders:read"), *removed, *everyone], (), removed, AuthorizerSettings())
+    assert list(stranded_topics(transition)) == []
