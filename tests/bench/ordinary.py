@@ -152,7 +152,7 @@ def run_shapes(names, scratch: Path, applications: Applications, options, sample
         clusters: dict[str, Cluster] = {}
         for name in names:
             shape, loads = SHAPES[name], {}
-            for engine in (engine for engine in options.engines if engine != "os" or name == "light"):
+            for engine in (engine for engine in options.engines if engine != "os" or name in ("light", "wide")):
                 least_s = JVM_WARM_S * shape.nodes if engine == "apache" and engine not in clusters else 0
                 if engine not in clusters:
                     start = started_secured if shape.is_secured else started
