@@ -53,6 +53,10 @@ def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
         return 0.0
     kept_s = evidence.samples[-1].at_s - _WAITS_KEPT_S
     waits = [wait for wait in evidence.long_waits.get(place, ()) if wait.at_s > kept_s]
+    runs_s, pauses_s = _runs_and_pauses_s(evidence)
+    if has_left and len(runs_s) > 1:  # the backlog before the first run may be far older than a pause
+        cycle_s = max(pauses_s) + max(runs_s)
+        waits = [wait._replace(seconds=min(wait.seconds, cycle_s)) if wait.is_minimum else wait for wait in waits]
     is_only_clue = (len(waits), evidence.logged_interval_s) == (1, 0)
     lengths_s = sorted([0.0, 0.0, *(wait.seconds for wait in waits if is_only_clue or not wait.is_minimum)])
     recurring_s = lengths_s[-1 - (place in evidence.prompt)]
@@ -63,14 +67,20 @@ def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
 def _runs_at_intervals(evidence: LagEvidence, place: TopicPartition) -> bool:
     """Return whether a group without members has a schedule: its last three runs were of similar length, or its last
     two runs were also short. The time before the first known run is no pause, and a service's outage is none either."""
-    turns_s = [next(same).at_s for _, same in groupby(evidence.memberships, lambda entry: bool(entry.members))]
-    spans_s = [later - earlier for earlier, later in pairwise(turns_s)][::-1]
-    runs_s, pauses_s = spans_s[::2][:3], spans_s[1::2]
+    runs_s, pauses_s = _runs_and_pauses_s(evidence)
     if len(runs_s) < 2:  # compaction may have left only a commit of the run before
         has_paused = any(not wait.is_minimum for wait in evidence.long_waits.get(place, ()))
         return has_paused and max([*runs_s, evidence.cut_run_s]) <= _SHORT_RUN_S
     are_short = max(runs_s[:2]) <= max(_SHORT_RUN_S, pauses_s[0] / _UNEVEN)
     return _are_similar(runs_s[:2]) and (are_short or (len(runs_s) > 2 and _are_similar(runs_s)))
+
+
+def _runs_and_pauses_s(evidence: LagEvidence) -> tuple[list[float], list[float]]:
+    """Return the lengths of the last three runs of a group without members, and of the pauses between its runs. The
+    latest come first."""
+    turns_s = [next(same).at_s for _, same in groupby(evidence.memberships, lambda entry: bool(entry.members))]
+    spans_s = [later - earlier for earlier, later in pairwise(turns_s)][::-1]
+    return spans_s[::2][:3], spans_s[1:-1:2]
 
 
 def _are_similar(runs_s: Sequence[float]) -> bool:
