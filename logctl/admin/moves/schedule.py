@@ -70,6 +70,8 @@ def wave_sentence(wave: Wave) -> str:
     if len(wave) > 4 or (len(wave) > 1 and len(names) > _NAMES_CELLS_MAX):
         names = f"{counted(len(wave), 'partition')} of {first_names(by_topic(move.place for move in wave))}"
     brokers = sorted({broker for move in wave for broker in move.after})
+    if len({move.after for move in wave}) == 1:
+        brokers = list(wave[0].after)  # the order names the preferred leader
     return f"move {names} to broker{'s' * (len(brokers) > 1)} {first_names(map(str, brokers))}"
 
 
