@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence, note, unknown, warning
+from logctl.admin.changes.hidden_topics import PROBE
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import State
 from logctl.admin.contexts.session import Session
@@ -21,6 +22,7 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.admin.partitions.unread import UnreadCount
+from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import now_ms
@@ -56,6 +58,9 @@ def offset_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             if step.arguments.get("remove_members"):
                 emptied.add(group)
     yield from new_offset_consequences(session, wanted, deleted, emptied)
+    if deleted and denied_topics(session.cluster, [PROBE], session.deadline):
+        message = "offsets in topics that you may not describe are deleted too, and an undo does not restore them"
+        yield warning("hidden-offsets", message, groups=sorted(deleted))
 
 
 def new_offset_consequences(

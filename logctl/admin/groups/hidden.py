@@ -6,8 +6,9 @@ import uuid
 from contextlib import suppress
 from typing import Final
 
+from logctl.admin.changes.hidden_topics import PROBE
 from logctl.client.admin.cluster import cluster_operations
-from logctl.client.admin.groups import describe
+from logctl.client.admin.groups import describe, may_describe
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -28,3 +29,9 @@ def hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError
         return {}
     message = "groups that this user may not describe may also read the topics"
     return {"groups": AccessDenied(message, "give the user `describe` on all groups")}
+
+
+def describes_all_groups(cluster: Cluster, deadline: Deadline) -> bool:
+    """Return whether the user may describe a group that no ACL names. With `describe` on the cluster, a user can list
+    groups whose offsets that user cannot read."""
+    return may_describe(cluster, {min(cluster.brokers): [PROBE]}, deadline).get(PROBE, True)

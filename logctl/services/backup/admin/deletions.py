@@ -18,7 +18,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
-from logctl.admin.groups.hidden import hidden_groups
+from logctl.admin.groups.hidden import describes_all_groups
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import join_names, with_noun
@@ -132,7 +132,7 @@ def with_saving(plan: Plan, session: Session) -> Plan:
         )
 
     warnings = (*plan.warnings, *_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted))
-    if deleted and hidden_groups(session.cluster, session.deadline):
+    if deleted and not describes_all_groups(session.cluster, session.deadline):
         warnings += (
             f"the offsets of groups that you may not describe are not saved, so after an undo those groups skip or "
             f"replay the records of {join_names(deleted)}; an administrator's `logctl backup create` saves them",

@@ -14,6 +14,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.hidden import describes_all_groups
 from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
@@ -25,7 +26,6 @@ from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.group_states import listed_groups
-from logctl.client.admin.groups import may_describe
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
 from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.admin.share_positions import read_share_positions, share_names
@@ -242,7 +242,7 @@ class BackupSource:
         deadline.renew()
         if not self._names_all_topics and denied_topics(cluster, [PROBE], deadline):
             self.left_out.append("topics that are hidden from this user")
-        if not may_describe(cluster, {min(cluster.brokers): [PROBE]}, deadline).get(PROBE, True):
+        if not describes_all_groups(cluster, deadline):
             has_offsets = any(topic["groups"] for topic in self.topics.values())
             remark = "" if has_offsets else " (the point has no group's offsets)"
             self.left_out.append(f"the offsets of groups that are hidden from this user{remark}")

@@ -3,7 +3,7 @@
 import pytest
 
 from logctl.admin.groups import groups
-from logctl.common.errors import AccessDenied, DeadlineExceeded
+from logctl.common.errors import DeadlineExceeded
 from logctl.services.backup.admin import deletions
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
@@ -32,7 +32,7 @@ def test_a_deletion_is_refused_while_a_protected_group_may_be_unseen(logctl, mon
 def test_a_saved_deletion_warns_that_hidden_groups_lose_their_offsets(logctl, monkeypatch, tmp_path, is_hidden):
     logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
     if is_hidden:
-        monkeypatch.setattr(deletions, "hidden_groups", lambda *_: {"groups": AccessDenied("hidden")})
+        monkeypatch.setattr(deletions, "describes_all_groups", lambda *_: False)
     warnings = logctl.plan("topic delete @ -C saving")["warnings"]
     assert any("groups that you may not describe" in warning for warning in warnings) == is_hidden
 

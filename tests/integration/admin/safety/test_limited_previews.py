@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support.change_laws.operator import Operator
 
 pytestmark = pytest.mark.smoke
 
@@ -66,3 +67,20 @@ def test_offset_zero_in_a_trim_file_deletes_nothing(logctl, tmp_path):
     cuts = {"version": 1, "partitions": [{"topic": logctl.topic, "partition": 0, "offset": 0}]}
     (file := tmp_path / "a.json").write_text(json.dumps(cuts))
     assert logctl.plan(f"topic trim --offset-json-file {file}")["steps"] == []
+
+
+def test_a_deletion_warns_of_the_offsets_that_this_user_cannot_save(logctl, tmp_path):
+    logctl("group reset @ --topic @ --to-earliest -y")
+    saving = Operator(tmp_path / "home", logctl.bootstrap, LOGCTL_BACKUP_STORE=str(tmp_path))
+
+    def warns():
+        of_topic = saving.run(f"topic delete {logctl.topic} --dry-run -o json").json["warnings"]
+        return "are not saved" in str(of_topic), "hidden-offsets" in logctl.consequences("group delete @")
+
+    assert warns() == (False, False)
+    logctl(
+        "acl grant --deny-principal User:ANONYMOUS --group logctl-probe --topic logctl-probe --operation describe -y"
+    )
+    limited = warns()
+    logctl("audit undo last -y")
+    assert limited == (True, True)

@@ -35,8 +35,9 @@ def view(monkeypatch):
     def compare(
         brokers, *, rows=(), at="k1", words=(), failures=None, names=(), must_be_complete=False, machine=MACHINE
     ):
+        fix_results(monkeypatch, drift, warn_of_unlisted=None)
         fix_results(
-            monkeypatch, drift, inventory_context=CONTEXT, machines_of=nullcontext(), warn_of_unlisted=None, lost_among={"k2"},
+            monkeypatch, drift, inventory_context=CONTEXT, machines_of=nullcontext(), lost_among={"k2"},
             survey=SiteSurvey({"k1": machine}, failures or {}), differences=rows, setting_mistakes=(),
             site_builds=SiteBuilds({"k1": SimpleNamespace(words=words)}, {}), present_voters=None,
             _build_differences=(), _build_notes=(), _listed_build={}, read_running_settings=RunningSettings(brokers),

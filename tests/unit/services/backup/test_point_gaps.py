@@ -69,7 +69,7 @@ def source_with(groups, names_all_topics=False):
     [([], False, True, []), (["x"], False, True, ["topics"]), (["x"], True, True, []), ([], False, False, ["groups"])],
 )
 def test_a_point_says_what_may_be_hidden_from_its_user(monkeypatch, denied, are_named, sees_groups, left_out):
-    fix_results(monkeypatch, source, denied_topics=denied, may_describe={source.PROBE: sees_groups})
+    fix_results(monkeypatch, source, denied_topics=denied, describes_all_groups=sees_groups)
     found = source_with({}, are_named)
     found.note_hidden()
     assert [word for text in found.left_out for word in ("topics", "groups") if word in text] == left_out
