@@ -177,7 +177,8 @@ class Stage:
         self._admin = AdminClient({"bootstrap.servers": trio.bootstrap})
         new = NewTopic(TOPIC, 1, 3, config={"min.insync.replicas": "2"})
         self._admin.create_topics([new])[TOPIC].result(60)
-        wait(lambda: len(self._partition().isrs) == 3, "the topic")
+        wait(lambda: self._admin.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions, "the topic")
+        wait(lambda: len(self._partition().isrs) == 3, "the topic's replicas")
         self.load = Load(trio.bootstrap)
         wait(lambda: len(self.load.values) > 100, "the first acknowledgements")
 

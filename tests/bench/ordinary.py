@@ -64,6 +64,7 @@ SHAPES = {
     "replicated": Shape(1000, topics=4, partitions=24, producers=1, members=2, nodes=3),
 }
 SEARCHES = ("peak", "reconnecting")
+_ALSO_WITHOUT_FLUSH = ("light", "wide")
 ENGINES = UP_OPTIONS | {"os": ("-c", "log.flush.policy=os")}
 LIMITS = {
     "light, flush=os: broker cores": 0.7,
@@ -152,7 +153,7 @@ def run_shapes(names, scratch: Path, applications: Applications, options, sample
         clusters: dict[str, Cluster] = {}
         for name in names:
             shape, loads = SHAPES[name], {}
-            for engine in (engine for engine in options.engines if engine != "os" or name in ("light", "wide")):
+            for engine in (engine for engine in options.engines if engine != "os" or name in _ALSO_WITHOUT_FLUSH):
                 least_s = JVM_WARM_S * shape.nodes if engine == "apache" and engine not in clusters else 0
                 if engine not in clusters:
                     start = started_secured if shape.is_secured else started
@@ -214,7 +215,7 @@ def note(samples: Samples, name: str, engine: str, figures: Figures) -> None:
     for quantity, value in figures.items():
         if engine != "os":
             samples[f"{name}: {quantity}"][engine].append(value)
-        if engine != "logctl" and name == "light":
+        if engine != "logctl" and name in _ALSO_WITHOUT_FLUSH:
             samples[f"{name}, flush=os: {quantity}"]["logctl" if engine == "os" else engine].append(value)
 
 
