@@ -282,7 +282,7 @@ def test_a_node_that_has_left_cannot_be_brought_back_by_undo() -> None:
     with pytest.raises(OperationFailed, match="1ngc cannot be undone") as refused:
         UndoPlan(record).plan(after)
     reason = "reversing this step of the plan needs node 4, which has left the cluster"
-    assert f"to brokers 1, 2: {reason}" in refused.value.message
+    assert f"to brokers 2, 1: {reason}" in refused.value.message
     assert f"remove node 4 from the quorum's voters: {reason}" in refused.value.message
 
 
