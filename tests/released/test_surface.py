@@ -26,6 +26,7 @@ ON_PURPOSE: Final = {
     "group lag: --patience: default": "30 s as before while the consumer reads its other partitions; else longer",
     "sql run: --idle-after: default": "3 s as before; longer only where that delays no result and keeps more records",
     "playbook_facts: causes: kind": "more kinds of causes; the released kinds keep their meaning",
+    "playbook_facts: known_causes: kind": "a further kind, which only --max-silence of cluster health produces",
     "--log-format: default": "a folder remembers the format that its nodes were started with; text where it has none",
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
     "plan_resources was there with 'hidden-topics'": "only planners read this kind, and no stored plan names it",
