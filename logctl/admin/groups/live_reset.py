@@ -27,8 +27,9 @@ from logctl.client.routing import refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
-_ATTEMPTS: Final = 50
-"""The attempts outlast the first rebalance of a group, which waits for group.initial.rebalance.delay.ms (3 s)."""
+_ATTEMPTS: Final = 20
+_REBALANCE_PAUSES: Final = 50
+"""Longer than group.initial.rebalance.delay.ms (3 s), during which no removal empties a group."""
 _PAUSE_S: Final = 0.1
 
 Offsets = Mapping[TopicPartition, int]
@@ -39,9 +40,13 @@ def reset_live_group(
 ) -> ExplainedOutcomes:
     """Remove the group's members and commit the wanted offsets, retrying while members rejoin. `before`: the offsets at
     the time of the plan. Raises OperationFailed if the group never stays empty."""
-    code = errors.UNKNOWN_MEMBER_ID
+    code, pauses = errors.UNKNOWN_MEMBER_ID, 0
     for _ in range(_ATTEMPTS):
         group = _described(coordinators, name, deadline)
+        while group.is_rebalancing and pauses < _REBALANCE_PAUSES and deadline.left_s > deadline.timeout_s / 2:
+            pauses += 1
+            deadline.pause(_PAUSE_S)
+            group = _described(coordinators, name, deadline)
         due = _due(coordinators, group, before, wanted, deadline)
         code = remove_members_and_commit(coordinators, group, due, deadline) if due else errors.NONE
         if code == errors.NONE:

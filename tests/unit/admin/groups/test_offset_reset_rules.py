@@ -219,13 +219,22 @@ def test_no_member_is_removed_if_the_group_has_passed_every_offset(monkeypatch):
 
 @pytest.mark.parametrize(
     ("code", "attempts"),
-    [(errors.UNKNOWN_MEMBER_ID, 50), (errors.REBALANCE_IN_PROGRESS, 50), (errors.GROUP_AUTHORIZATION_FAILED, 1)],
+    [(errors.UNKNOWN_MEMBER_ID, 20), (errors.REBALANCE_IN_PROGRESS, 20), (errors.GROUP_AUTHORIZATION_FAILED, 1)],
 )
 def test_a_refused_live_reset_fails_and_is_repeated_only_for_rejoining_members(monkeypatch, code, attempts):
     commit = live_group(monkeypatch, [], code)
     with pytest.raises(LogctlError):
         reset_with_removal()
     assert commit.call_count == attempts
+
+
+def test_a_live_reset_first_lets_a_short_rebalance_end(monkeypatch):
+    commit = live_group(monkeypatch, [])
+    states = ("PreparingRebalance", "CompletingRebalance", "Stable")
+    groups = [Group("g", "classic", state, "", "", None, ()) for state in states]
+    monkeypatch.setattr(live_reset, "_described", Mock(side_effect=groups))
+    reset_with_removal()
+    assert [call.args[1].state for call in commit.mock_calls] == ["Stable"]
 
 
 @pytest.mark.parametrize("error", [None, DENIED])
