@@ -219,8 +219,8 @@ def _warnings(quorum: Mapping[str, Any], follower: Mapping[str, Any]) -> tuple[s
 def successor(quorum: Mapping[str, Any], node_id: int, running: Brokers) -> Mapping[str, Any] | None:
     """Return the observer that should replace a leaving voter, if an even number of voters would be left. The observer
     must run, keep up and report its controller listener. The rack with the fewest voters is preferred."""
-    left = quorum["voters"].keys() - {str(node_id)}
-    if not left or len(left) % 2:
+    staying = staying_voters(quorum, node_id)
+    if not staying or len(staying) % 2:
         return None
     able = [
         one
@@ -232,7 +232,6 @@ def successor(quorum: Mapping[str, Any], node_id: int, running: Brokers) -> Mapp
         and one["directory_id"]
     ]
     # The leader lists an earlier directory of a node for some minutes.
-    staying = staying_voters(quorum, node_id)
     return min(
         able,
         key=lambda one: (voters_in_rack(one["node_id"], staying, running), one["node_id"], one["behind_ms"] or 0),

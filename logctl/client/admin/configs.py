@@ -233,7 +233,7 @@ def topic_configs(
 def topic_configs_by_broker(
     cluster: Cluster, topics: Collection[str], names: list[str], deadline: Deadline
 ) -> dict[tuple[int, str], list[Config]]:
-    """Return these settings as each broker knows them, by broker and topic, without refusals and silent brokers."""
+    """Return these settings as each broker reports them, by broker and topic, without refusals and silent brokers."""
     if not topics:
         return {}
     request = _describe_request([Entity("topic", topic) for topic in topics], names, detailed=True)
