@@ -12,6 +12,8 @@ from support.clusters.ssh_site import SshSite, executable
 from support.command_runner import CommandResult, run_command
 from support.waiting import wait_until
 
+from logctl.client.names import JOURNAL_TOPIC
+
 
 @pytest.fixture
 def doomed(tmp_path: Path) -> Iterator[SshServer]:
@@ -64,7 +66,10 @@ def test_one_playbook_replaces_a_lost_voter_that_is_still_listed(site: SshSite, 
         nodes = ends(0, "node", "list", "-o", "json").json["nodes"]
         assert [node["id"] for node in nodes] == [1, 3, 4]
         ends(0, *check(site, "cluster.voters == [1, 3, 4] && cluster.under_replicated == 0"))
+    ends(0, "audit", "share", "-y")
     assert "k2 is left out" in ends(0, "node", "renew-certificates", "-y").err
+    ends(0, "node", "renew-certificates", "k3", "-y")  # needs no broker for its plan
+    assert "renew the certificates of k3" in ends(0, "record", "consume", JOURNAL_TOPIC).out
     assert "k2" not in ends(0, "node", "restart", "--rolling", "--dry-run").out
     newer = executable(site.folder / "new" / "logctl")
     with zipfile.ZipFile(newer, "a") as archive:
