@@ -59,6 +59,10 @@ def test_a_group_with_a_member_is_changed_only_by_removing_the_member(logctl):
             assert [step["risk"] for step in logctl.plan(line)["steps"]] == ["disruptive"]
             found = logctl.consequences(line)["members-removed"]
             assert (found["severity"], found["fields"]["repeated_at_most"]) == ("warning", repeated)
+        assert "discard" not in found["message"]
+        logctl("topic trim @:0 --before-offset 3 -y")
+        found = logctl.consequences("group reset @ --topic @:0 --to-earliest --remove-members")["members-removed"]
+        assert "discard up to 2 deleted records" in found["message"]
 
 
 def test_a_reset_of_all_topics_names_the_filled_partitions_without_an_offset(logctl):

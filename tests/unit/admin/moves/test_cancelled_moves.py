@@ -4,14 +4,16 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.account import ChangeAccount
 from logctl.admin.changes.events import ItemFailed
-from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.journal.history import DONE, FAILED
-from logctl.admin.moves import journalled
+from logctl.admin.moves import consequences, journalled
 from logctl.admin.moves.cancel import CancelMoves
+from logctl.admin.moves.grid import GridMove
 from logctl.admin.moves.leftovers import CLAIMS, OpenClaim, claims_among
 from logctl.admin.moves.owned_throttles import ThrottleClaim
 from logctl.admin.moves.reassignments import MoveCancelled
@@ -65,3 +67,18 @@ def test_clear_finds_the_throttle_of_a_restarted_broker_after_a_failed_removal(m
     snapshot = Snapshot(states={CLAIMS: {"claims": claims_among([record], Mock(), Mock())}})
     [step] = RemoveLeftovers().plan(snapshot).steps
     assert ThrottleClaim(**step.arguments["claim"]).restored(now)[Entity("broker", "3")] == {"rate": None}
+
+
+@pytest.mark.parametrize(("settled", "copied_bytes"), [((1, 2), 0), ((2, 3), 100)])
+def test_an_undo_forecasts_no_copy_for_a_move_that_it_only_cancels(monkeypatch, settled, copied_bytes):
+    place = ("a", 0)
+    partition = SimpleNamespace(place=place, settled=settled, partition=SimpleNamespace(leader=2))
+    fix_results(
+        monkeypatch, consequences, grid_moves=[(move := GridMove(place, (2, 3), (1, 2)))], observe=None,
+        every_partition=[partition], facts_of=SimpleNamespace(sizes={place: 100}, min_isr={}), with_min_isr=None,
+        targets_in=[place], placement_consequences=(), disk_consequences=(),
+    )  # fmt: skip
+    change = Change(consequences.held(place), {"brokers": move.before}, {"brokers": move.after})
+    undo = Plan("", (change,), (Step("replicas.move", "move", {}),), undoes="p")
+    [copies] = consequences.moved_replica_consequences(undo, Mock())
+    assert copies.fields["copied_bytes"] == copied_bytes

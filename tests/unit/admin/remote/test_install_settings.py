@@ -10,6 +10,7 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.target import ConnectionSettings
 from logctl.admin.nodes.overridden_settings import RunningSettings
 from logctl.admin.remote import install_request
+from logctl.admin.remote.install import InstallNodes, _change_warnings, _PlannedFile
 from logctl.admin.remote.install_request import InstallRequest, _Site
 from logctl.admin.remote.login_checks import refuse_lost_login
 from logctl.admin.remote.membership import Membership
@@ -97,3 +98,19 @@ def test_an_inventory_setting_that_a_stronger_unit_overrides_has_a_warning(plann
     host = OLD._replace(settings={HOURS: "1"})
     assert planned(host)[1] == []
     assert [f"--unset {MS}" in warning for warning in planned(host, file=FILE | {MS: "5"})[1]] == [True]
+
+
+@pytest.mark.parametrize("name", ["default.replication.factor", "min.insync.replicas"])
+@pytest.mark.parametrize(("value", "is_unset", "count"), [("2", True, 1), ("1", True, 0), ("2", False, 0)])
+def test_an_unset_replication_setting_warns_of_the_default(planned, name, value, is_unset, count):
+    node, _ = planned(OLD, unset=(name,) if is_unset else (), file=FILE | {name: value})
+    assert sum(f"{name} falls" in warning for warning in _change_warnings(node, is_running=True)) == count
+
+
+@pytest.mark.parametrize(("service", "is_started"), [("inactive", True), ("failed", True), ("active", False)])
+def test_an_update_says_that_it_starts_a_stopped_node_and_that_its_undo_stops_the_node(planned, service, is_started):
+    node, _ = planned(OLD, {HOURS: "1"})
+    file = _PlannedFile("/file", "", {}, {})
+    install = InstallNodes((node,), {}, SimpleNamespace(cluster_id="c"), None, None, (), ())
+    step = install._step(node, {"service": service, "unit": "digest"}, file, file, "python3")
+    assert ("start the stopped node" in step.sentence, "interrupts clients" in step.undo.sentence) == (is_started,) * 2
