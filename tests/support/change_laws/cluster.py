@@ -46,7 +46,7 @@ def reset(reader, operator):
 
     for name, text in {**FILES, "empty.yaml": _EMPTY_STATE}.items():
         Path(name).write_text(text)
-    run("state apply empty.yaml --delete -y")
+    run("state apply empty.yaml --delete --on-drift revert -y")
     run("topic delete __transaction_state --internal --if-exists -y")  # brokers create it for FindCoordinator
     run("group delete billing shipping --if-exists -y")
     for kind, name, field in reader.read():
