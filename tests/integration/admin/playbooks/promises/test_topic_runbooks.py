@@ -109,9 +109,10 @@ def unused(untidy, name):
 @pytest.mark.parametrize("doubt", ["all records were deleted", "older than the retention allows", "never written"])
 def test_a_doubt_stops_the_retirement_until_the_operator_decides(untidy, name, doubt):
     untidy.create_topic(name, REPLICAS[:1], {"retention.ms": 7 * DAY_MS})
-    if doubt != "never written":
+    if doubt == "older than the retention allows":
         untidy.write(name, [(0, "key", "value")], 30 * DAY_MS)
     if doubt == "all records were deleted":
+        untidy.write(name, [(0, "key", "value")], 6 * DAY_MS)  # retention must not overtake the trim
         untidy.run("topic", "trim", name, "--before", "1ms", "-y")
     acls = acls_of(untidy)
     refusal = " ".join(retire(untidy, name, code=1).err.split())
