@@ -27,6 +27,7 @@ _OWN_WORDS = {
     r"file:/run/\S+": "env:ALICE_PASSWORD",
     r" (--watch|-C|-b|-o|--for|--idle) \S+| >.*| --dry-run| --wait| INTERVAL 100": "",
     r"lint state/.*": "lint orders.yaml",
+    r" kafka/": " orders.yaml",
     r"SELECT customer,": "SELECT customer AS name,",
     r"4,5,6": "1,2",
     r"(node \w+) 4": r"\1 3",
