@@ -19,7 +19,8 @@ def with_changes(text: str, before: Mapping[str, Any], after: Mapping[str, Any])
     yaml.preserve_quotes, yaml.width = True, sys.maxsize
     yaml.explicit_start = "---" in text.splitlines()
     try:
-        document, indent, dash_offset = load_yaml_guess_indent(text, yaml=yaml)
+        document = yaml.load(text)
+        _, indent, dash_offset = load_yaml_guess_indent(text)  # older versions of the library take no loader
         yaml.indent(mapping=_mapping_indent(text), sequence=indent or 2, offset=dash_offset or 0)
         if document is None:
             yaml.explicit_start = False
