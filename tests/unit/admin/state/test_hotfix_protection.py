@@ -11,6 +11,7 @@ from logctl.admin.changes.operation import Change, Plan, StateFiles
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied
 from logctl.admin.state import plan, remarks
+from logctl.admin.state.authors import Authors
 from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.removals import Removals
@@ -152,3 +153,86 @@ def test_an_edited_schema_that_follows_a_hotfix_is_named(applied, versions, is_n
     compared = Compared(Resource("subject", "s"), "a", {}, {}, versions=versions)
     last = LastApplied({"subject/s": Applied("subject/s", subject_version=applied)})
     assert bool(list(remarks.superseding_warnings([compared], last))) is is_named
+
+
+@pytest.mark.parametrize(
+    ("declared", "present", "is_drift"),
+    [
+        ({"retention.bytes": "0"}, {"retention.bytes": "5"}, True),
+        ({"retention.bytes": "5"}, {"retention.bytes": "0"}, False),
+        ({"cleanup.policy": "delete"}, {}, False),
+        ({}, {"retention.ms": "5"}, False),
+    ],
+)
+def test_only_a_declared_value_below_the_topics_own_is_protected(declared, present, is_drift):
+    assert bool(drift(LastApplied(keeps_unrecorded=True), declared, present)) is is_drift
+
+
+def test_a_record_without_an_owner_protects_only_its_own_fields():
+    last = LastApplied({"topic/t": Applied("topic/t", {"retention.ms": "1"})})
+    found = drift(last, {"retention.ms": "1", "x": "1"}, {"retention.ms": "-1", "x": "2"})
+    assert [one.field for one in found] == ["retention.ms"]
+
+
+def journalled(at, **fields):
+    fields = {"plan_id": at, "by": "ann", "login": None, "overrides": (), "is_of_state_files": False} | fields
+    return SimpleNamespace(at=at, **fields)
+
+
+def authors_of(changes):
+    """`changes`: the last journalled change and value of each field of the topic."""
+    authors = Authors(SimpleNamespace(cluster=None), [TOPIC])
+    authors._last_changes = {(TOPIC, field): change for field, change in changes.items()}
+    return authors
+
+
+@pytest.mark.parametrize(("restored_id", "is_recreated"), [("new", False), ("earlier", True), (None, True)])
+def test_a_recreated_topic_has_lost_its_records_unless_a_restore_created_it(restored_id, is_recreated):
+    restore = journalled("2", verified={TOPIC: {"id": restored_id}})
+    authors = authors_of({"restored settings": (restore, None)} if restored_id else {})
+    last = LastApplied(recorded({"x": "1"}, topic_id="old"), lambda _: authors)
+    [found] = drift(last, {"x": "1"}, {"x": "2"}, topic_id="new")
+    assert found.is_recreated is is_recreated
+
+
+@pytest.mark.parametrize(("changed_at", "author"), [(None, "2"), ("1", "2"), ("3", None)])
+def test_a_restore_is_the_author_of_a_missing_setting_that_no_later_change_set(changed_at, author):
+    changes = {"x": (journalled(changed_at), "5")} if changed_at else {}
+    found = authors_of({"restored settings": (journalled("2"), None), **changes}).of(Difference(TOPIC, "x", None, "5"))
+    assert (found and found.plan_id) == author
+
+
+@pytest.mark.parametrize("is_journalled", [True, False])
+def test_a_password_is_drift_only_if_the_journal_has_its_change(is_journalled):
+    authors = authors_of({"password": (journalled("1"), None)} if is_journalled else {})
+    found = drift(LastApplied(authors=lambda _: authors), {}, {}, replaces_password=True)
+    assert [one.field for one in found] == ["password"] * is_journalled
+
+
+@pytest.mark.parametrize(("unconfirmed", "is_drift"), [({"x": "1"}, False), ({}, True)])
+def test_the_value_that_a_killed_apply_was_replacing_is_no_drift(unconfirmed, is_drift):
+    authors = authors_of({"x": (journalled("2", is_of_state_files=True, release="0.8.0"), "1")})
+    entry = recorded({"x": "2"}, at="1")["topic/t"]._replace(unconfirmed=unconfirmed)
+    assert bool(drift(LastApplied({entry.name: entry}, lambda _: authors), {"x": "2"}, {"x": "1"})) is is_drift
+
+
+@pytest.mark.parametrize("has_all_fields", [True, False])
+def test_an_added_setting_is_drift_only_if_the_record_has_all_settings(has_all_fields):
+    last, exists = LastApplied(recorded({}, has_all_fields=has_all_fields)), {"exists": "true"}
+    compared = Compared(TOPIC, "a", exists, exists | {"x": "1"}, item=SimpleNamespace(where="f:1"))
+    found = Comparison(last, [compared], {}, Removals(), was_applied=True).drift()
+    assert [one.field for one in found] == ["x"] * has_all_fields
+
+
+def test_a_kept_deletion_leaves_the_applied_values_as_they_were():
+    item = SimpleNamespace(where="f:1", wanted=None)
+    compared = Compared(TOPIC, "a", {"exists": "true", "x": "2"}, {}, item=item)
+    comparison = Comparison(LastApplied(recorded({"x": "1"})), [compared], {}, Removals(), was_applied=True)
+    assert [entry.values["x"] for entry in comparison.new_entries({(TOPIC, "exists")})] == ["1"]
+
+
+@pytest.mark.parametrize(("reverts", "removed"), [(("topic/t",), {"topic/t": ["added"]}), ((), {})])
+def test_an_added_setting_is_removed_only_where_the_operator_names_the_resource(reverts, removed):
+    found = [Difference(TOPIC, "added", "1", None, is_added=True), Difference(TOPIC, "changed", "1", "2")]
+    state = plan.ApplyState(None, on_drift="keep", reverts=reverts)
+    assert state._chosen_additions(SimpleNamespace(drift=lambda: found)) == removed

@@ -8,8 +8,12 @@ import pytest
 from support.fakes.state_site import StateSite, planned, write
 from unit.admin.state.test_state_plans import seen
 
-from logctl.admin.journal.applied import applied_from
+from logctl.admin.journal.applied import Applied, Claim, applied_from
 from logctl.admin.state.drift_text import kept_warning
+from logctl.admin.state.files import load_state
+from logctl.admin.state.kind_plan import empty_kind_plan, removed_names
+from logctl.admin.state.locations import FileLocations, folder_of
+from logctl.admin.state.owners import Ownership, Rivals
 from logctl.admin.users.users import LOGIN_SETTINGS
 from logctl.common.errors import UsageError
 
@@ -347,3 +351,116 @@ def test_a_job_keeps_a_longer_retention_that_no_apply_has_recorded(site, present
     for _ in range(2):
         site.apply(write(A, "shop", {"t": {RETENTION: declared}}), keeps_unrecorded=True)
     assert site.topics == {"t": {RETENTION: expected}}
+
+
+def ownership(site, path, **fields):
+    declared = load_state([str(path)])._replace(**fields)
+    return Ownership(declared, site.entries, FileLocations([str(path)], declared.files))
+
+
+@pytest.mark.parametrize(
+    ("text", "is_rival"),
+    [("{owner: shop, topics: [{name: t}]}", True), ("{owner: shop, topics: [{name: a}]}", False), ("[", True)],
+)
+def test_an_owner_stays_a_rival_until_its_file_is_known_to_lack_the_topic(site, text, is_rival):
+    site.apply(write(A, "shop", ["a", "t"]))
+    A.write_text(text)
+    expected = {"topic/t": Rivals(["shop"], False)} if is_rival else {}
+    assert ownership(site, write(B, "mail", ["t"])).rivals() == expected
+
+
+def test_the_owner_of_a_deleted_file_is_no_rival(site):
+    site.apply(write(A, "shop", ["a", "b", "t"]))
+    A.unlink()
+    assert ownership(site, write(B, "mail", ["t"])).rivals() == {}
+
+
+@pytest.mark.parametrize(("path", "owner"), [(A, "store"), (Path("moved/a.yaml"), "shop")])
+def test_an_overruled_owner_stays_overruled_under_another_name_or_path(site, path, owner):
+    site.apply(write(A, "shop", ["t"]))
+    site.apply(write(B, "mail", ["t"]))
+    assert ownership(site, write(path, owner, ["t"])).rivals() == {"topic/t": Rivals(["mail"], True)}
+
+
+@pytest.mark.parametrize(("reads_users", "count"), [(False, 0), (True, 1)])
+def test_the_access_of_strimzi_is_dropped_only_by_a_command_that_reads_users(site, reads_users, count):
+    site.apply(write(A, "strimzi", ["t"], ["web"]))
+    assert len(ownership(site, write(A, "strimzi", ["t"]), reads_users=reads_users).left_behind()) == count
+
+
+def test_another_checkout_without_a_common_resource_prunes_nothing(site, checkout):
+    for name in ("first", "second"):
+        checkout(name)
+        site.apply(write(A, "shop", [name]), prunes=True)
+    assert site.deleted == []
+
+
+def test_another_owner_is_taken_over_by_name_also_from_another_repository(site, checkout):
+    checkout("mail", "https://example.com/mail/infra.git")
+    site.apply(write(B, "mail", ["old"]))
+    checkout("shop", "https://example.com/shop/infra.git")
+    site.apply(write(A, "shop", ["a"]), prunes=True, take_over=["mail"])
+    assert site.deleted == ["old"]
+
+
+@pytest.mark.parametrize(
+    ("team", "is_outside", "is_elsewhere"), [(None, True, False), ("shop", False, False), ("mail", False, True)]
+)
+def test_only_a_copy_in_no_repository_is_outside(site, checkout, team, is_outside, is_elsewhere):
+    checkout("first", "https://example.com/shop/infra.git")
+    site.apply(write(A, "shop", ["t"]))
+    record = folder_of(site.entries["topic/t"].claims()[0]).record
+    site.entries[record] = Applied(record)
+    checkout("copy", team and f"https://example.com/{team}/infra.git")
+    found = ownership(site, write(Path("copy.yaml"), "shop", ["t"]))
+    assert (bool(found.repository_claims), bool(found.claims_of_other_repositories())) == (is_outside, is_elsewhere)
+
+
+@pytest.mark.parametrize(("others", "said_count"), [([], None), (["x"], "1 other resource")])
+def test_the_advice_to_take_over_counts_what_only_that_owner_holds(site, others, said_count):
+    site.apply(write(Path("c/c.yaml"), "web", ["shared"]))
+    site.apply(write(Path("b/b.yaml"), "mail", ["t", "shared", *others]))
+    site.apply(write(A, "shop", ["a", "t"]))
+    [warning] = ownership(site, write(A, "shop", ["a"])).doubts()
+    assert "--take-over mail" in warning
+    assert said_count in warning if said_count else "other resource" not in warning
+
+
+def test_the_rest_of_a_replaced_file_is_not_in_doubt_while_another_owner_holds_it(site):
+    site.apply(write(A, "shop", ["a", "t"]))
+    site.apply(write(Path("c/c.yaml"), "mail", ["t"]))
+    A.unlink()
+    assert list(ownership(site, write(Path("new/a.yaml"), "shop", ["a"])).doubts()) == []
+
+
+def test_a_topic_that_moves_to_a_sibling_with_half_of_the_same_entries_is_not_pruned(site):
+    site.apply(write(A, "shop", ["a", "t"]))
+    write(B, "mail", ["a", "b", "t"])
+    site.apply(write(A, "shop", ["a"]), prunes=True)
+    assert site.deleted == []
+
+
+@pytest.mark.parametrize(("on_drift_reverts", "deleted"), [(False, []), (True, ["t"])])
+def test_delete_removes_the_topic_of_another_owner_only_if_drift_is_reverted(site, on_drift_reverts, deleted):
+    site.apply(write(B, "mail", ["t"]))
+    path = write(A, "shop", ["a"], scope={"topics": ["*"]})
+    declared = load_state([str(path)], deletes=True)
+    removals = ownership(site, path).removals(declared.removals._replace(overrules_others=on_drift_reverts))
+    assert list(removed_names(empty_kind_plan(), declared._replace(removals=removals), "topics", ["t"])) == deleted
+
+
+@pytest.mark.parametrize(
+    ("claim", "is_other_repository", "has_other_parameters"),
+    [
+        (Claim("a", parameters="x"), False, False),
+        (Claim("a", tree="machine:x"), False, False),
+        (Claim("a", tree="git:x", parameters="x"), True, True),
+    ],
+)
+def test_a_claim_is_elsewhere_only_if_its_record_shows_that(checkout, claim, is_other_repository, has_other_parameters):
+    checkout("shop", "https://example.com/shop/infra.git")
+    files = [str(write(A, "shop")), str(write(Path("../outside.yaml"), "shop"))]
+    locations = FileLocations(files, files)
+    assert locations.is_in_other_repository(claim) is is_other_repository
+    assert locations.has_other_parameters(claim) is has_other_parameters
+    assert not FileLocations(files[1:], files[1:]).is_in_other_repository(claim)

@@ -129,3 +129,61 @@ def test_edits_and_unpushed_commits_of_the_default_branch_are_own(monkeypatch, e
     answers = {"diff": edits, "symbolic-ref": branch, "merge-base": "" if is_pushed else None}
     monkeypatch.setattr(unmerged, "git_output", lambda _, command, *words: answers[command])
     assert unmerged._has_own_changes(Path(), NEW) is expected
+
+
+def test_files_that_change_no_field_leave_the_mark_and_its_author():
+    old = entry({"a": "1"}, "bob", a="2")
+    assert EDITED.marked(old, old, []) == old
+
+
+def test_a_removal_that_has_not_finished_is_still_left_behind():
+    removal = EDITED.removal_record(entry(a="1"))
+    assert not unmerged.is_unmerged_removal(removal)
+    assert unmerged.is_unmerged_removal(removal._replace(unconfirmed={}))
+
+
+@pytest.mark.parametrize(
+    ("default", "shared", "branch", "compared_with", "base"),
+    [
+        (NEW, OLD, None, NEW, OLD),
+        (NEW, None, "fix", NEW, OTHER),
+        (NEW, None, None, "", OTHER),
+        ("", OLD, "fix", "", OTHER),
+    ],
+)
+def test_only_an_unrelated_detached_head_is_not_compared(monkeypatch, default, shared, branch, compared_with, base):
+    answers = {"merge-base": shared, "symbolic-ref": branch, "rev-parse": f"{OTHER}\n"}
+    monkeypatch.setattr(unmerged, "git_output", lambda _, command, *words: answers[command])
+    monkeypatch.setattr(unmerged, "_default_branch_commit", lambda _: default)
+    assert (unmerged._default_commit(Path()), unmerged.base_commit(Path())) == (compared_with, base)
+
+
+@pytest.mark.parametrize(("output", "seconds"), [("1700000000\n", 1_700_000_000), (None, 0)])
+def test_a_commit_that_git_does_not_know_is_older_than_all_others(monkeypatch, output, seconds):
+    monkeypatch.setattr(unmerged, "git_output", lambda *_: output)
+    assert unmerged.commit_time_s(Path(), NEW) == seconds
+
+
+@pytest.mark.parametrize(
+    ("folders", "differs", "is_edited"),
+    [
+        (["merged"], False, False),
+        (["unknown"], False, False),
+        (["branch", "merged"], True, False),
+        (["merged", "edited"], True, True),
+    ],
+)
+def test_a_checkout_differs_if_one_of_its_folders_does(monkeypatch, folders, differs, is_edited):
+    monkeypatch.setattr(unmerged, "git_output", lambda *_: None)
+    monkeypatch.setattr(unmerged, "_default_commit", lambda folder: NEW * (folder != "unknown"))
+    monkeypatch.setattr(unmerged, "_differing_versions", lambda folder, *_: (NEW,) * (folder != "merged"))
+    monkeypatch.setattr(unmerged, "_has_own_changes", lambda folder, _: folder == "edited")
+    found = unmerged.read_checkout(SimpleNamespace(repository_folders=folders))
+    assert (found.differs, found.is_edited) == (differs, is_edited)
+
+
+@pytest.mark.parametrize("failing", ["hash-object", "ls-tree"])
+def test_files_are_not_known_to_differ_if_git_fails(monkeypatch, failing):
+    monkeypatch.setattr(unmerged, "git_output", lambda _, command, *words: None if command == failing else "own")
+    locations = SimpleNamespace(folders={Path(): ["a.yaml"]}, reads_whole=lambda _: True)
+    assert unmerged._differing_versions(Path(), NEW, locations) == ()
