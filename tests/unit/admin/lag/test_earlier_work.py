@@ -75,3 +75,66 @@ def test_the_past_is_read_again_when_a_fault_changes_or_lasts(monkeypatch, word,
         reader._note_faults("g", evidence)
     verdict.word = word
     assert reader._is_due("g", evidence) is is_due
+
+
+@pytest.mark.parametrize(("cut_run_s", "expected"), [(60, True), (61, False)])
+def test_a_single_run_is_a_schedule_only_after_a_pause_and_another_short_run(cut_run_s, expected):
+    memberships = [SimpleNamespace(at_s=0, members=True), SimpleNamespace(at_s=30, members=False)]
+    waits = {PLACE: [SimpleNamespace(is_minimum=False)]}
+    evidence = SimpleNamespace(memberships=memberships, long_waits=waits, cut_run_s=cut_run_s)
+    assert habits._runs_at_intervals(evidence, PLACE) is expected
+
+
+@pytest.mark.parametrize(("read_before_s", "expected"), [(24, True), (25, False)])
+def test_only_a_fresh_log_shows_that_a_group_read_sooner(read_before_s, expected):
+    evidence = SimpleNamespace(samples=[SimpleNamespace(at_s=900)], first_delays_s={"t": 1}, oldest_s=lambda _: 0)
+    evidence.logged_s = 900 - read_before_s
+    assert habits.has_read_sooner(evidence, SimpleNamespace(topic="t"), 5) is expected
+
+
+def with_ends(past_ends, commits, changes_s, times_s=(0, 60, 310)):
+    """Return the past of a group whose members come and go at `changes_s`. `commits`: by place, offsets by time."""
+    changes = [MemberChange(at_s * 1000, frozenset("" if index % 2 else "a")) for index, at_s in enumerate(changes_s)]
+    logged = {place: [LoggedCommit(at_s * 1000, n) for at_s, n in own.items()] for place, own in commits.items()}
+    return SimpleNamespace(
+        log=GroupLog(logged, changes, []), times_ms=[at_s * 1000 for at_s in times_s], ends=past_ends
+    )
+
+
+@pytest.mark.parametrize(
+    ("ends", "commits", "members", "expected"),
+    [
+        ([100, 100, 104], {100: 100}, (), True),
+        ([100, 100, 105], {100: 100}, (), False),
+        ([100, 100, 104], {100: 100}, ("a",), False),
+        ([100, 100, 104], {}, (), False),
+        ([0, 100, 104], {290: 100}, (), True),
+        ([1, 100, 104], {290: 100}, (), False),
+    ],
+)
+def test_growing_ends_show_that_a_service_or_a_group_as_old_as_its_topic_has_quit(ends, commits, members, expected):
+    past = with_ends({PLACE: ends, ("t", 1): [0, 0, 0]}, {PLACE: commits, ("t", 1): {}}, [10, 300])
+    entry, idle = Unread(PLACE), Unread(("t", 1))
+    entry.oldest_ms, idle.oldest_ms, idle.lag = None, None, 0
+    assert has_quit(past, SimpleNamespace(group=SimpleNamespace(members=members), partitions=[entry, idle])) is expected
+
+
+@pytest.mark.parametrize(("members", "end", "is_active"), [(["a"], 1, True), ([], 2, True), ([], 1, False)])
+def test_only_a_group_with_members_or_new_records_has_its_past_read_again(members, end, is_active):
+    samples = [SimpleNamespace(ends=[1]), SimpleNamespace(ends=[end])]
+    evidence = SimpleNamespace(lag=SimpleNamespace(group=SimpleNamespace(members=members)), samples=samples)
+    assert late_groups._is_active(evidence) is is_active
+
+
+@pytest.mark.parametrize(("word", "is_due"), [("stopped", True), ("ok", False)])
+def test_a_changed_fault_is_read_again_soon_and_an_ended_fault_is_not(monkeypatch, word, is_due):
+    verdict = SimpleNamespace(word="stalled", progress=None, blames_record=False)
+    monkeypatch.setattr(late_groups, "judge_partitions", lambda *_, **__: [verdict])
+    monkeypatch.setattr(late_groups, "_has_old_records", lambda _: False)
+    reader, evidence = late_groups.PastReader(None), SimpleNamespace(replaced_s=-1.0, watched_s=0, logged_s=4000)
+    for at_s, verdict.word in ((0, "stalled"), (4000, word)):
+        evidence.samples = [SimpleNamespace(at_s=at_s)]
+        reader._note_faults("g", evidence)
+    assert not reader._is_due("g", evidence)
+    evidence.samples = [SimpleNamespace(at_s=4025)]
+    assert reader._is_due("g", evidence) is is_due

@@ -71,3 +71,16 @@ def test_a_reset_counts_until_the_consumer_has_worked_itself(left_lag, committed
     evidence.resets[PLACE] = OffsetReset(0.0, 70, left_lag)
     settle_resets(evidence)
     assert bool(evidence.resets) is stays
+
+
+def test_a_reset_before_the_first_sample_left_at_least_what_the_consumer_read_next():
+    evidence = evidence_of(70, 430, 30.0)
+    evidence.samples[0].at_s = 16.0
+    add_resets(evidence, log_of(EMPTY_FROM_10_TO_20, {5: 1, 15: 70, 25: 80}), {15})
+    assert evidence.resets == {PLACE: OffsetReset(15.0, 70, 10)}
+
+
+def test_the_reset_of_another_partition_is_not_noted():
+    evidence = evidence_of(70, 430, 30.0)
+    add_resets(evidence, log_of(EMPTY_FROM_10_TO_20, {5: 1}), {15})
+    assert evidence.resets == {}

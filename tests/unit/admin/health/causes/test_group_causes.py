@@ -25,6 +25,8 @@ from logctl.admin.groups.dead_letters import DeadLetterTopic
 from logctl.admin.groups.lag_figures import GroupLag, ShareState
 from logctl.admin.groups.offset_expiry import OffsetExpiry
 from logctl.admin.groups.streams_status import TopologyStatus
+from logctl.admin.health.causes import losing_groups
+from logctl.admin.health.causes.backlog_wording import delay_advice
 from logctl.admin.health.causes.backlogs import UnassignedGroups, backlogs_of
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidence, RetentionRules
@@ -33,6 +35,8 @@ from logctl.admin.health.causes.merging import split_retired
 from logctl.admin.health.causes.model import cause as new_cause
 from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.causes.services import ServiceCode
+from logctl.admin.health.causes.slow_groups import slow_cause
+from logctl.admin.health.causes.standing_groups import stalled_cause, unowned_cause
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.lag import listing as lag_listing
@@ -438,3 +442,79 @@ def test_the_text_says_until_when_a_watch_holds_back_the_message_about_a_new_gro
     assert held not in "\n".join(health_lines(causes(backlogs=[old])))
     [found] = causes(backlogs=[old._replace(young_for_s=400)])
     assert f"  {held} {iso_time(NOW_MS + 360_000)[:19]}Z" in health_lines([found])
+
+
+def joined(*backlogs):
+    return backlogs[0]._replace(partitions=tuple(judged for one in backlogs for judged in one.partitions))
+
+
+AT_NOW = Evidence(SOUND, [], NOW_MS)
+BLAMED = backlog("stalled", blames_record=True)
+
+
+@pytest.mark.parametrize(
+    ("stalled", "removes_members"),
+    [
+        (BLAMED, [True]),
+        (backlog("stalled", member=None, blames_record=True), [False]),
+        (backlog("stalled", member=None, blames_record=True, progress="restarting"), [True]),
+        (backlog("stalled", blames_record=True, progress="rebalancing"), []),
+        (with_entry(BLAMED, share=ShareState((MEMBER,))), []),
+    ],
+)
+def test_a_skip_removes_restarting_members_and_is_never_offered_to_a_share_group(stalled, removes_members):
+    skips = [one for one in commands(stalled_cause(AT_NOW, stalled)) if one.startswith("group reset")]
+    assert ["--remove-members" in one for one in skips] == removes_members
+
+
+@pytest.mark.parametrize(
+    ("verdict", "may_pause"), [({}, True), ({"blames_record": True}, False), ({"progress": "rebalancing"}, False)]
+)
+def test_a_delay_is_suggested_only_for_a_stall_without_a_known_cause(verdict, may_pause):
+    stalled = backlog("stalled", **verdict)
+    assert (delay_advice(stalled) in stalled_cause(AT_NOW, stalled)["hint"]) is may_pause
+
+
+@pytest.mark.parametrize(("is_confirmed", "committed"), [(True, None), (False, 5078)])
+def test_one_partition_decides_the_level_and_the_risk_of_unowned_partitions(is_confirmed, committed):
+    first = with_entry(backlog("stopped", member=None, is_confirmed=is_confirmed), partition=0, committed=committed)
+    unowned = joined(first, backlog("stopped", member=None, is_confirmed=False))._replace(members=1)
+    found = unowned_cause(AT_NOW, unowned)
+    assert (found["severity"], commands(found)) == ("warning" if is_confirmed else "info", ["group members fraud"])
+    assert ("auto.offset.reset" in found["hint"]) is (committed is None)
+
+
+@pytest.mark.parametrize(
+    ("members", "lost", "resets"),
+    [
+        (0, [{"start": 5100}, {}], [["orders:0"]]),
+        (0, [{"start": 5100}, {"skipped": 5}], [["orders:0,1"]]),
+        (0, [{"skipped": 5}], []),
+        (0, [{"start": 5100, "share": ShareState(())}], []),
+        (1, [{"start": 5100}], []),
+    ],
+)
+def test_a_loss_is_reset_only_where_no_consumer_has_resumed_or_may_hold_the_records(members, lost, resets):
+    rows = [with_entry(backlog("expired"), partition=number, **fields) for number, fields in enumerate(lost)]
+    found = losing_groups.loss_cause(AT_NOW, joined(*rows)._replace(members=members))
+    assert [one["arguments"]["topic"] for one in found["remedies"] if one["change"] == "group reset"] == resets
+
+
+def test_a_longer_retention_covers_the_oldest_unread_record_of_its_own_topic():
+    rows = [with_entry(backlog("expired", age_ms=age_ms), partition=age_ms) for age_ms in (10, 20)]
+    rows += [with_entry(rows[0], oldest_ms=None), with_entry(backlog("expired", age_ms=30), topic="other")]
+    assert losing_groups._age_ms(AT_NOW, joined(*rows), "orders") == 20
+    assert losing_groups._age_ms(AT_NOW, rows[2], "orders") is None
+
+
+@pytest.mark.parametrize(
+    ("slow", "may_be_by_design"),
+    [
+        (backlog("falling-behind", rates=(2.0, 3.0)), True),
+        (backlog("falling-behind", rates=(1.0, 3.0)), False),
+        (backlog("behind", rates=(1.0, 3.0)), True),
+        (joined(backlog("behind", rates=(1.0, 3.0)), backlog("falling-behind", rates=(1.0, 3.0))), False),
+    ],
+)
+def test_a_group_that_loses_over_a_third_of_the_writes_is_not_late_by_design(slow, may_be_by_design):
+    assert (delay_advice(slow) in slow_cause(AT_NOW, slow)["hint"]) is may_be_by_design

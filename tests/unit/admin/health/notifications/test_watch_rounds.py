@@ -3,8 +3,10 @@
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.contexts.session import FrontEnd
+from logctl.admin.groups.commit_pattern import PATIENCE_S
 from logctl.admin.health.causes.evidence import GROUPS, Evidence
 from logctl.admin.health.causes.model import cause
 from logctl.admin.health.notifications import endings, notifier
@@ -12,7 +14,7 @@ from logctl.admin.health.notifications.problems import Problem
 from logctl.admin.health.notifications.scope import WatchScope
 from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
-from logctl.common.errors import AccessDenied, UsageError
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 
 NOW_MS = 1_000_000
 OURS, THEIRS = (cause("group-stalled", "warning", f"group {name}", "", "") for name in ("ours", "theirs"))
@@ -100,3 +102,64 @@ def test_a_restarted_watch_finds_the_reset_that_removed_a_lag(monkeypatch, is_re
     evidence = EVIDENCE._replace(described_groups=described)
     problems = [Problem(OURS, 1, is_restored=is_restored)]
     assert endings.with_earlier_resets(None, evidence, problems, None).reset_groups == expected
+
+
+def backlog_of(group, *verdicts, age_ms=NOW_MS - 1):
+    entry = SimpleNamespace(oldest_ms=NOW_MS - age_ms)
+    return SimpleNamespace(group=group, partitions=[(entry, LagVerdict("ok", "")._replace(**one)) for one in verdicts])
+
+
+@pytest.mark.parametrize(
+    ("backlog", "expected"),
+    [
+        (backlog_of("theirs", {"word": "stalled"}), False),
+        (backlog_of("ours", {"word": None}, age_ms=1), False),
+        (backlog_of("ours", {"word": None}, age_ms=PATIENCE_S * 1000), None),
+        (backlog_of("ours", {"word": None, "progress": "lag-growing"}, age_ms=1), None),
+        (backlog_of("ours", {"word": None}, {"word": "stalled"}, age_ms=1), None),
+        (backlog_of("ours", {"progress": "delayed"}, {}), True),
+        (backlog_of("ours", {"progress": "between-runs"}), False),
+    ],
+)
+def test_a_growing_lag_counts_towards_an_end_only_while_the_group_may_keep_up(backlog, expected):
+    evidence = EVIDENCE._replace(backlogs=[backlog], growing_groups={"ours"})
+    assert endings.has_recovered(evidence, [], (), Problem(OURS, 1)) is expected
+
+
+def test_a_problem_ends_with_its_group_and_only_a_lag_waits_for_the_consumer():
+    evidence = EVIDENCE._replace(backlogs=[backlog_of("ours", {"word": "stalled"})])
+    given_up = cause("group-gave-up", "warning", "group ours", "", "")
+    assert endings.has_recovered(evidence, [], {"ours"}, Problem(OURS, 1)) is True
+    assert endings.has_recovered(evidence, [], (), Problem(given_up, 1)) is True
+
+
+def test_the_usual_wait_of_a_problem_is_the_longest_habit_of_its_own_group():
+    backlogs = [backlog_of("ours", {"usual_s": 10}, {"usual_s": 20}), backlog_of("theirs", {"usual_s": 30})]
+    assert endings.usual_wait_s(EVIDENCE._replace(backlogs=backlogs), OURS) == 20
+
+
+@pytest.mark.parametrize(("complete", "topics", "count"), [(True, {}, 1), (False, {"t": None}, 1), (False, {}, 0)])
+def test_a_topic_pattern_is_verified_only_if_the_topics_were_read(monkeypatch, complete, topics, count):
+    play, warnings = watch(monkeypatch, WatchScope(topics=["typo"]))
+    play(EVIDENCE._replace(complete=complete, view=SimpleNamespace(topics=topics)))
+    assert len(warnings) == count
+
+
+@pytest.mark.parametrize(("remind_s", "remind_ms"), [(None, None), (60, 60_000)])
+def test_a_url_takes_one_watch_of_each_cluster(monkeypatch, tmp_path, remind_s, remind_ms):
+    receiver = SimpleNamespace(fingerprint=str, label="chat", pager=None)
+    fix_results(monkeypatch, notifier, receivers_of=[receiver], _folder=tmp_path)
+    monkeypatch.setattr(notifier, "_with_explicit_target", lambda session: session)
+    monkeypatch.setattr(notifier, "NotificationSender", lambda *given: SimpleNamespace(close=list, remind_ms=given[-1]))
+
+    def start(context, address):
+        settings = SimpleNamespace(addresses=[address])
+        session = SimpleNamespace(
+            context=context, connection_settings=settings, target=None, ask=None, front_end=FrontEnd()
+        )
+        return notifier.notifying(session, [], [], 30, WatchScope(), remind_s)
+
+    with start("prod", "a") as first, start(None, "a"), start(None, "b"):
+        assert [sender.remind_ms for sender in first._senders] == [remind_ms]
+        with pytest.raises(OperationFailed), start("prod", "b"):
+            pass
