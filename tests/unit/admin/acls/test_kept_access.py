@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from logctl.admin.acls import acls
 from logctl.admin.acls.access_settings import AuthorizerSettings
 from logctl.admin.acls.acls import EVERY, Grant, Revoke, further_acls_note
 from logctl.admin.acls.explanations import AccessCase, explain
@@ -101,3 +102,17 @@ def test_a_subject_as_tools_print_it_gets_the_spelling_of_brokers(printed):
 @pytest.mark.parametrize("name", ["alice", "", "a=b, x=y", "O=Shop,CN=my app", r"CN=a\, b,O=c", "cn=app,o=shop"])
 def test_other_names_keep_their_spelling(name):
     assert brokers_spelling(name) == name
+
+
+@pytest.mark.parametrize(
+    ("name", "rules", "principals"),
+    [
+        ("shop.orders", [PREFIX], {"User:a"}),
+        ("mail", [PREFIX], set()),
+        ("*", [PREFIX], {"User:a"}),
+        ("shop.orders", [READ._replace(resource_type="group")], set()),
+        ("shop.orders", [READ, PREFIX._replace(principal="User:*")], {"User:*"}),
+    ],
+)
+def test_a_revocation_without_principals_concerns_all_who_have_an_acl_on_the_name(name, rules, principals):
+    assert acls._principals_on([("topic", name, "literal")], rules) == principals

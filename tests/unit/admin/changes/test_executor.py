@@ -8,18 +8,22 @@ from typing import Any
 
 import pytest
 from support.fakes import fake_resources
+from support.fakes.fixed_results import Raised, fix_results
 from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 
+from logctl.admin.changes import executor
 from logctl.admin.changes.events import (
     GateClosed,
     HandedOver,
     ItemDone,
     ItemFailed,
     PlanBegun,
+    StepStalled,
     StepStarted,
     Unwritten,
     Verified,
+    Waiting,
 )
 from logctl.admin.changes.executor import execute, validate
 from logctl.admin.changes.operation import Plan, Risk
@@ -29,7 +33,7 @@ from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.journal.history import read_history
 from logctl.admin.journal.journal import Invocation, Journal
 from logctl.admin.runner import run_health_checks
-from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.client import Client, ClosesAtRequest, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import (
@@ -312,3 +316,23 @@ def test_wrong_arguments_of_an_action_are_reported_with_their_step(cluster: Clus
     plan = plan._replace(steps=(plan.steps[0], plan.steps[1]._replace(arguments={"colour": "red"})))
     with pytest.raises(UsageError, match=r"steps\[1\].arguments: 'name' is missing"):
         list(validate(plan, session_of(cluster, Deadline(20))))
+
+
+def test_no_step_follows_a_step_that_has_stalled(cluster: Cluster, tmp_path: Path) -> None:
+    def stall() -> None:
+        raise StepStalled("toy a does not dry")
+
+    fake_resources.faults["a"] = stall
+    _, error = run_plan(fake_resources.painting("a", "b"), cluster, Journal(tmp_path))
+    assert isinstance(error, StepStalled)
+    assert fake_resources.painted["b"] == WHITE
+
+
+def test_a_result_that_the_cluster_refuses_to_show_is_not_waited_for(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    plan = fake_resources.painting("a")
+    events = execute(plan, session_of(cluster, Deadline(20)), run_health_checks)
+    fix_results(monkeypatch, executor, observe=Raised(ClosesAtRequest("closed")))
+    with pytest.raises(DeadlineExceeded):
+        next(event for event in events if isinstance(event, Waiting))

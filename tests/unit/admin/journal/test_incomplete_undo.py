@@ -52,3 +52,12 @@ def test_a_deletion_on_another_machine_cannot_be_undone(monkeypatch, topic, erro
 def test_the_other_steps_are_undone_and_a_missing_topic_makes_that_partial(monkeypatch, topic, left_out, is_partial):
     undo = foreign_undo(monkeypatch, topic, Step("config.change", "", {}))
     assert (len(undo.not_undone), isinstance(undo.refusal, PartialFailure)) == (left_out, is_partial)
+
+
+@pytest.mark.parametrize("is_of_state_files", [True, False])
+def test_the_advice_to_restore_names_the_steps_that_stay_in_effect(is_of_state_files):
+    undo = UndoPlan(SimpleNamespace(is_of_state_files=is_of_state_files))
+    deletion, other = Step("topic.delete", "", {}), Step("topic.create", "", {}, about=(Resource("topic", "made"),))
+    hint = undo._other_steps_hint([deletion, other])
+    assert ("topic made" in hint, "state files" in hint) == (True, is_of_state_files)
+    assert undo._other_steps_hint([deletion]) == ""
