@@ -6,6 +6,7 @@ from support.fakes.assessed import SnapshotReader, assessed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, net_transitions
+from logctl.admin.configs.file_defaults import FILE_DEFAULTS
 from logctl.admin.effects.forecast import TopicForecast
 from logctl.admin.rules.published import parsed_rules
 from logctl.admin.rules.rules_file import broken_protections
@@ -141,3 +142,15 @@ def test_a_deleted_topic_is_gone_only_from_its_branch_of_the_forecast():
     trunk, shorten = TopicForecast(SnapshotReader(topics=TOPICS)), edit("topic", "own", {MS: "1"})
     (branch := trunk.branch()).advance(Step("topic.delete", "", {"name": "own"}))
     assert [len(topics.advance(shorten)) for topics in (branch, trunk)] == [0, 1]
+
+
+@pytest.mark.parametrize(
+    ("broker", "before", "after", "losing"),
+    [(1, "10", "50", {"on1"}), (2, "100", "50", set()), (3, "100", "50", {"stopped"}), (3, "10", "50", set())],
+)
+def test_a_settings_file_lowers_the_value_in_force_unless_a_dynamic_value_hides_it(
+    monkeypatch, broker, before, after, losing
+):
+    monkeypatch.setattr(SnapshotReader, "is_answering", True)
+    change = {"broker": broker, "before": {MS: before}, "after": {MS: after}}
+    assert forecast(Step("machine.install", "", {FILE_DEFAULTS: change})).topics_losing_records == losing
