@@ -1,12 +1,14 @@
-"""Which waits between two samples can become a group's habit."""
+"""Which partitions a sample has, and which waits between two samples can become a group's habit."""
 
 import math
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.groups.commit_pattern import PATIENCE_S
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
+from logctl.admin.lag import monitor
 from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.samples import add_sample
 
@@ -39,3 +41,13 @@ def test_a_long_wait_is_a_habit_if_its_owner_clears_the_backlog_or_a_run_begins(
 ):
     evidence = after_wait(wait_s, owners, offset)
     assert (bool(evidence.long_waits), evidence.replaced_s > -math.inf) == (is_habit, is_replaced)
+
+
+def test_a_sample_has_only_the_selected_partitions_and_their_groups(monkeypatch):
+    def reading(*places):
+        return GroupLag(None, tuple(PartitionLag(*place, 0, -1, "", 0, 0, 0, None) for place in places))
+
+    groups = [reading(("some", 0), ("some", 1), ("all", 1)), reading(("some", 1))]
+    fix_results(monkeypatch, monitor, with_whole_topics=SimpleNamespace(groups=groups))
+    selected = monitor.LagMonitor(None, topics={"some": [0], "all": None})._selected_lags(None, None, None)
+    assert selected == [reading(("some", 0), ("all", 1))]

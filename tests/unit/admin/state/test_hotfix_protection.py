@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_results import fix_results
+from support.fakes.fixed_results import commands_in, fix_results
 
 from logctl.admin.acls.rules import Rule, rule_of_text
 from logctl.admin.changes.drift import Difference
@@ -14,6 +14,7 @@ from logctl.admin.state import plan, remarks
 from logctl.admin.state.authors import Authors
 from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import Compared
+from logctl.admin.state.drift_text import kept_warning, with_decisions
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.unmerged import Checkout
@@ -236,3 +237,45 @@ def test_an_added_setting_is_removed_only_where_the_operator_names_the_resource(
     found = [Difference(TOPIC, "added", "1", None, is_added=True), Difference(TOPIC, "changed", "1", "2")]
     state = plan.ApplyState(None, on_drift="keep", reverts=reverts)
     assert state._chosen_additions(SimpleNamespace(drift=lambda: found)) == removed
+
+
+@pytest.mark.parametrize(
+    ("present", "entries", "on_drift", "warns"),
+    [("1", {}, "keep", True), ("1", {}, None, False), (None, {}, "keep", False), ("1", recorded({}), "keep", False)],
+)
+def test_an_operator_who_keeps_drift_hears_of_a_replaced_value_without_a_record(present, entries, on_drift, warns):
+    edits = [Difference(TOPIC, "x", present, "2")]
+    assert bool(remarks.first_apply_warnings(edits, LastApplied(entries), on_drift)) is warns
+
+
+CONNECTOR = Resource("connector", "c")
+
+
+@pytest.mark.parametrize(
+    ("difference", "on_drift", "advised"),
+    [
+        (Difference(TOPIC, "x", "2", "1"), None, "--revert-drift topic/t"),
+        (Difference(TOPIC, "partitions", "1", "2"), "keep", "--revert-drift topic/t"),
+        (Difference(TOPIC, "partitions", "2", "1"), "keep", None),
+        (Difference(TOPIC, "x", "2", None, is_added=True), None, "--revert-drift topic/t"),
+        (Difference(CONNECTOR, "x", "2", None, is_added=True), None, "--delete"),
+        (Difference(CONNECTOR, "x", "2", None, is_added=True), "keep", None),
+    ],
+)
+def test_kept_drift_names_only_an_option_that_can_revert_it(difference, on_drift, advised):
+    advice = kept_warning(difference._replace(where="f:1"), on_drift).advice
+    assert advised in advice if advised else "--" not in advice
+    assert "f:1" in advice
+
+
+def test_the_added_setting_of_a_service_stays_although_it_is_named():
+    [decided] = with_decisions([Difference(CONNECTOR, "x", "2", None, is_added=True)], None, ["connector/c"])
+    assert decided.is_kept
+
+
+@pytest.mark.parametrize(
+    ("latest", "declared", "advised"), [("1", "2", []), ("3", "2", ["schema delete s --version 3"])]
+)
+def test_a_version_is_deleted_only_if_it_follows_the_declared_schema(latest, declared, advised):
+    difference = Difference(Resource("subject", "s"), "latest_version", latest, declared, where="f:1")
+    assert commands_in(kept_warning(difference).advice) == advised

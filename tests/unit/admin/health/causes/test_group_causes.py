@@ -21,6 +21,7 @@ from support.fakes.cluster_views import (
     titles,
 )
 
+from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import DeadLetterTopic
 from logctl.admin.groups.lag_figures import GroupLag, ShareState
 from logctl.admin.groups.offset_expiry import OffsetExpiry
@@ -29,12 +30,14 @@ from logctl.admin.health.causes import losing_groups
 from logctl.admin.health.causes.backlog_wording import delay_advice
 from logctl.admin.health.causes.backlogs import UnassignedGroups, backlogs_of
 from logctl.admin.health.causes.diagnosis import causes_of
+from logctl.admin.health.causes.emergency_limits import longer_retention
 from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.health.causes.listing import HEALTH, health_item
 from logctl.admin.health.causes.merging import split_retired
 from logctl.admin.health.causes.model import cause as new_cause
 from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.causes.services import ServiceCode
+from logctl.admin.health.causes.settings import duration_setting
 from logctl.admin.health.causes.slow_groups import slow_cause
 from logctl.admin.health.causes.standing_groups import stalled_cause, unowned_cause
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
@@ -518,3 +521,9 @@ def test_a_longer_retention_covers_the_oldest_unread_record_of_its_own_topic():
 )
 def test_a_group_that_loses_over_a_third_of_the_writes_is_not_late_by_design(slow, may_be_by_design):
     assert (delay_advice(slow) in slow_cause(AT_NOW, slow)["hint"]) is may_be_by_design
+
+
+@pytest.mark.parametrize(("present_ms", "longer_ms"), [(1000, SHORT_RETENTION_MS), (24 * HOUR_MS, 72 * HOUR_MS)])
+def test_a_longer_retention_is_three_times_as_long_and_never_short(present_ms, longer_ms):
+    [remedy] = longer_retention(AT_NOW._replace(retention={"t": RetentionRules(retention_ms=present_ms)}), "t")
+    assert remedy["arguments"]["settings"] == {"retention.ms": duration_setting(longer_ms)}
