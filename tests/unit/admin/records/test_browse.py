@@ -9,13 +9,16 @@ from support.fakes.scripted_logs import ScriptedLogs
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.records import browse
 from logctl.admin.records.browse import CUT_BYTES, TopicScan, at_position, follow, newer, older, read_record, rest
-from logctl.admin.records.reading import RecordReading
+from logctl.admin.records.document_formats import document_bytes
+from logctl.admin.records.masked_record import MaskedRecord
+from logctl.admin.records.reading import DecodingChoice, RecordReading
 from logctl.admin.records.selection import RecordSelection
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
-from logctl.client.positions import BEGINNING, END, parse_position
+from logctl.client.positions import BEGINNING, END, Range, parse_position
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, OperationFailed
+from logctl.wire.records import Record
 
 COUNT = 400
 """Records of both partitions together."""
@@ -129,3 +132,91 @@ def test_following_adds_new_records_and_ends_when_it_is_cancelled(scan, logs):
     scan.deadline.cancel()
     with pytest.raises(Cancelled):
         list(pages)
+
+
+def shown_as(scan, *properties, **forms):
+    reading = RecordReading(ClusterTarget(properties=properties), ConnectionSettings(()), DecodingChoice(forms))
+    return scan._replace(selection=RecordSelection(reading))
+
+
+@pytest.mark.parametrize("part", ["key", "value"])
+@pytest.mark.parametrize(
+    ("form", "data", "is_masked", "kept"),
+    [
+        ("msgpack", document_bytes(b'{"pin":7}', "msgpack"), True, b'{"pin":"***"}'),
+        ("long", b'{"a":77}', True, b"***"),
+        ("long", b"12345678", False, b"12345678"),
+        ("long", None, False, None),
+    ],
+)
+def test_a_page_keeps_stored_bytes_only_if_decoding_shows_no_mask(part, form, data, is_masked, kept):
+    scan = shown_as(TopicScan(None, "t", None), f"logctl.mask={part}:$.pin", **{part: form})
+    stored = Record(0, 0, None, None, ())._replace(**{part: data})
+    one = scan.browsed(0, stored, scan.selection.prepared("t", stored))
+    assert (getattr(one.record, part), one.is_masked, isinstance(one.record, MaskedRecord)) == (kept, *[is_masked] * 2)
+
+
+@pytest.mark.parametrize(("forms", "decoded"), [({}, None), ({"value": "long"}, b"7")])
+def test_a_record_has_a_decoded_form_only_under_a_format(forms, decoded):
+    scan, stored = shown_as(TopicScan(None, "t", None), **forms), Record(0, 0, None, (7).to_bytes(8), ())
+    one = scan.browsed(0, stored, scan.selection.prepared("t", stored))
+    assert (one.record, one.decoded and one.decoded.value, scan.is_search) == (stored, decoded, False)
+
+
+def test_a_record_that_is_read_again_is_masked(scan):
+    one = read_record(shown_as(scan, "logctl.mask=value"), 0, 1)
+    assert (one.record.value, one.is_masked) == (b"***", True)
+
+
+def test_followed_offsets_count_as_held():
+    page = browse.RecordPage(high={0: 12, 1: 3}, held={0: Range(2, 10)}, progress=browse.ScanProgress(covered=4))
+    assert (page.offset_count, page.unsearched) == (13, 9)
+
+
+def test_following_drops_the_oldest_records_and_the_page_before_ends_behind_them(scan, logs, monkeypatch):
+    monkeypatch.setattr(browse, "FOLLOWED_RECORDS", 3)
+    log, start = logs.partitions[1], parse_position("219")
+    pages = follow(scan._replace(partition=1), last(at_position(scan._replace(partition=1), start)))
+    next(pages)
+    seen = []
+    for _ in range(2):
+        log.add(b"x", b"y")
+        page = next(pages)
+        seen.append((page.low[1], page.high[1], page.start))
+    assert seen == [(219, 222, start), (221, 224, None)]
+
+
+def test_a_search_counts_the_records_that_it_cannot_examine_and_names_the_first(scan):
+    reading = shown_as(scan, "logctl.mask=value:$.pin").selection.reading
+    scan = scan._replace(partition=0, selection=RecordSelection(reading, search="a1"))
+    progress = last(at_position(scan, BEGINNING)).progress
+    assert (progress.matched, progress.unexamined, "0@0" in progress.reason) == (0, 200, True)
+
+
+@pytest.mark.parametrize(("search", "notices"), [("b19", 0), ("lost", 1)])
+def test_a_page_has_one_notice_if_it_lists_aborted_records(scan, logs, monkeypatch, search, notices):
+    monkeypatch.setattr(browse, "_SEARCHED_OFFSETS", 20)
+    logs.partitions[1].add(b"lost", producer_id=1, transactional=True)
+    logs.partitions[1].end_transaction(1, commit=False)
+    assert len(last(at_position(searching(scan, search), END)).notices) == notices
+
+
+def test_a_page_ends_at_its_limit_of_bytes_and_cuts_the_records_beyond(scan, monkeypatch):
+    monkeypatch.setattr(browse, "PAGE_BYTES_MAX", 10)
+    page = last(at_position(scan._replace(partition=0), BEGINNING))
+    assert (page.is_full, [one.is_cut for one in page.records]) == (True, [False] * 5 + [True] * 5)
+
+
+def test_a_page_is_full_with_exactly_the_wanted_records(scan):
+    assert len(last(at_position(scan._replace(partition=0), BEGINNING, 10)).records) == 10
+
+
+def test_following_begins_with_a_whole_page_but_a_search_with_its_first_portion(scan, monkeypatch):
+    monkeypatch.setattr(browse, "_SEARCHED_OFFSETS", 20)
+    assert len(browse.newest(scan).records) == COUNT
+    assert browse.newest(searching(scan, "a1")).progress.covered == 20
+
+
+def test_an_offset_that_looks_like_a_time_gets_the_spelling_of_that_time(scan):
+    with pytest.raises(OperationFailed, match="@1770000000"):
+        list(at_position(scan, parse_position("1770000000")))

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+from decimal import Decimal
+from uuid import UUID
 
 import pytest
 
-from logctl.admin.records.document_formats import document_bytes, read_document
+from logctl.admin.records.document_formats import PlainDocument, document_bytes, read_document
 
 
 @pytest.mark.parametrize(
@@ -66,3 +68,28 @@ def test_damaged_data_is_refused(form: str, data: str, reason: str) -> None:
 def test_what_messagepack_cannot_hold_is_refused(text: bytes) -> None:
     with pytest.raises(ValueError, match=r"\w"):
         document_bytes(text, "msgpack")
+
+
+@pytest.mark.parametrize("level", ["91", "81a161"], ids=["arrays", "maps"])
+def test_a_document_may_be_a_hundred_levels_deep(level: str) -> None:
+    assert read_document(bytes.fromhex(level * 100 + "01"), "msgpack").is_exact
+    with pytest.raises(ValueError, match="nested"):
+        read_document(bytes.fromhex(level * 101 + "01"), "msgpack")
+
+
+@pytest.mark.parametrize(
+    ("value", "document"),
+    [
+        ({2, 1}, [1, 2]),
+        (Decimal("12345678901234567890.01"), "12345678901234567890.01"),
+        (Decimal("Infinity"), "Infinity"),
+        ({UUID(int=0): 1}, {str(UUID(int=0)): 1}),
+    ],
+)
+def test_a_value_of_another_type_is_shown_without_loss(value: object, document: object) -> None:
+    assert PlainDocument(value).document == document
+
+
+def test_an_object_without_a_text_is_refused() -> None:
+    with pytest.raises(ValueError, match="no form in JSON"):
+        PlainDocument(object())

@@ -229,3 +229,32 @@ def test_a_damaged_batch_is_left_to_the_plain_reader() -> None:
     assert list(picked_batches([memoryview(sound)], no_records(), 0, 3)) == [sound]
     with pytest.raises(WireError, match="checksum"):
         read_records(sound)
+
+
+@pytest.mark.parametrize(
+    ("search", "needed", "other"),
+    [
+        ("4711", NewRecord(None, b"", (("kafka_dlt-original-offset", (4711).to_bytes(8)),)), NewRecord(None, b"")),
+        ("$.a.x = 1 and $.b.x = 2", NewRecord(None, b'{"a":{"x":1},"b":{"x":2}}'), NewRecord(None, b'{"a":{"x":1}}')),
+        ("$.a = 1 and $.b.x = 2", NewRecord(None, b'{"a":1,"b":{"x":2}}'), NewRecord(None, b'{"a":2,"b":{"x":2}}')),
+        ("$.a = 1 and $.* = 2", NewRecord(None, b'{"a":1,"b":2}'), NewRecord(None, b'{"a":2}')),
+        ("$.a = 1", NewRecord(None, b"\0\0\0\0\2x"), NewRecord(None, b'{"a":2}')),
+        ("$.a = 1", NewRecord(None, b""), NewRecord(None, None)),
+        ("$.a[*] = 1", NewRecord(None, b'{"a":[2,1]}'), NewRecord(None, b'{"a":[2,3]}')),
+    ],
+)
+def test_a_prefilter_keeps_the_needed_record_and_drops_its_neighbour(
+    search: str, needed: NewRecord, other: NewRecord
+) -> None:
+    decoder = PayloadDecoder(OneSchema())
+    kept = picked(batches_of([other, needed]), prefilter(parse_search(search, decoder).tree, decoder))
+    assert [record.offset for record in kept] == [1]
+
+
+def test_an_empty_batch_keeps_its_place_among_the_picked_batches() -> None:
+    first, last = batches_of([NewRecord(None, b"a"), NewRecord(None, b"b")], size=1)
+    empty = bytearray(first[:HEADER_BYTES])
+    empty[8:12], empty[-4:] = (HEADER_BYTES - 12).to_bytes(4), bytes(4)
+    empty[CRC_START - 4 : CRC_START] = crc32c(empty[CRC_START:]).to_bytes(4)
+    found = picked_batches([first, memoryview(empty), last], no_records(), 0, 2)
+    assert [isinstance(one, memoryview) for one in found] == [False, True, False]

@@ -67,3 +67,18 @@ def test_only_a_function_of_an_absolute_path_is_loaded(file, monkeypatch, locati
     monkeypatch.chdir(file.parent)
     with pytest.raises(UsageError):
         TopicFormat(Forms(value=f"python:{location.format(file)}")).load()
+
+
+def test_a_binary_value_of_kcat_without_replaced_bytes_is_loaded():
+    assert from_kcat({"payload": "\0\1a"}, 1)["value"] == "\0\1a"
+
+
+@pytest.mark.parametrize("rule", ["value=schema:key=long", "t:value=lng", "t:header=schema:a.avsc"])
+def test_a_rule_without_a_topic_a_known_part_or_a_known_format_is_refused(rule):
+    with pytest.raises(UsageError):
+        formats_of("t", [rule])
+
+
+def test_a_function_may_come_from_an_installed_module():
+    forms = formats_of("t", ["t:value=python:base64:b64decode"])
+    assert TopicFormat(forms).decoded(Record(0, 0, None, b"WzFd", ())).value == b"[1]"

@@ -6,7 +6,7 @@ import pytest
 
 from logctl.admin.contexts.session import FrontEnd
 from logctl.admin.records import loaded_ids, record_view, schema_evidence
-from logctl.admin.records.encoding import EncodingStyle, PartEncoder, SchemaChoice
+from logctl.admin.records.encoding import EncodingStyle, PartEncoder, PayloadEncoder, SchemaChoice
 from logctl.admin.records.registry_look_up import look_up
 from logctl.admin.records.schemas import compile_codec
 from logctl.admin.records.text import DecodedJson, SchemaMisfit
@@ -126,3 +126,48 @@ def test_a_new_line_or_a_named_version_gets_no_earlier_version(exported_id, choi
 def test_a_key_with_another_id_remembers_the_bytes_that_placed_it(exported_id, former):
     key = encoder("key", []).encoded(NewRecord(DecodedJson.of(b"1", exported_id), None), 1).key
     assert (key, getattr(key, "former", None)) == (framed(3, b"\2"), former)
+
+
+@pytest.mark.parametrize(
+    ("part", "text", "advice"),
+    [
+        ("value", b'"***"', '"***"'),
+        ("value", b'"\\u0000\\u0000"', "--decode"),
+        ("key", b'"\\u0000\\u0000"', "--decode-key"),
+        ("value", b'"a"', ""),
+    ],
+)
+def test_a_line_that_does_not_fit_gets_advice_for_masks_and_for_undecoded_data(part, text, advice):
+    with pytest.raises(SchemaMisfit) as raised:
+        encoder(part, []).encoded(NewRecord(text, text), 1)
+    assert advice in raised.value.hint.split() if advice else not raised.value.hint
+
+
+@pytest.mark.parametrize(("part", "option"), [("key", "--encode-key"), ("value", "--encode")])
+def test_a_line_that_does_not_fit_its_own_id_names_the_option_for_the_topics_schema(part, option):
+    schemas = SimpleNamespace(of_id=lambda number: compile_codec(None, number, SCHEMAS[number]))
+    text = DecodedJson.of(b'"a"', 3)
+    with pytest.raises(SchemaMisfit) as raised:
+        PartEncoder(part, None, lambda: schemas, EncodingStyle(), schemas, print).encoded(NewRecord(text, text), 1)
+    assert option in raised.value.hint.split()
+
+
+@pytest.mark.parametrize(
+    ("part", "chosen", "named", "option"),
+    [("value", "", "", "--message"), ("key", "", "", "--key-message"), ("value", "A", "", ""), ("value", "", "A", "")],
+)
+def test_other_messages_are_offered_only_if_the_first_was_a_guess(part, chosen, named, option):
+    source = SchemaSource("PROTOBUF", 'syntax = "proto3"; message A {} message B {}')
+    schemas = SimpleNamespace(of_id=lambda number: compile_codec(None, number, source))
+    hint = PayloadEncoder(schemas, SchemaChoice(id=1, message=chosen)).message_hint(part, DecodedJson.of(b"", 1, named))
+    assert option in hint.split() if option else not hint
+
+
+def test_doubtful_ids_beyond_the_limit_get_no_note(monkeypatch):
+    assert findings(monkeypatch, [framed(number, b"abc") for number in range(10, 35)], {}) == (0, 0)
+
+
+def test_a_guid_that_the_registry_lacks_is_a_fault():
+    registry = SimpleNamespace(versions=lambda _: [], id_of_guid=lambda _: None)
+    record = NewRecord(None, b"\2a", (("__value_schema_id", b"\1" + bytes(range(16))),))
+    assert "no schema" in loaded_ids._fault(registry, *loaded_ids._use_of(record, "value"), "t", "")

@@ -71,3 +71,13 @@ def test_a_header_that_quotes_a_masked_value_is_masked(header, is_masked):
     assert masked(Record(0, 0, None, value, (("error", header),))).headers == (
         ("error", b"***" if is_masked else header),
     )
+
+
+@pytest.mark.parametrize(("pin", "shown"), [("471", b"***"), ("47", b"pin 47 is wrong")])
+def test_a_header_is_masked_for_a_quote_of_three_characters(pin, shown):
+    record = Record(0, 0, None, json.dumps({"pin": pin}).encode(), (("error", f"pin {pin} is wrong".encode()),))
+    assert parse_masks(["value:$.pin"], json.loads)(record).headers == (("error", shown),)
+
+
+def test_binary_data_that_is_masked_whole_may_hold_the_field_of_a_search():
+    assert not reading([MASK]).prepared("t", Record(0, 0, None, b"\x81\xa3pin\x07", ())).value.is_plain_text

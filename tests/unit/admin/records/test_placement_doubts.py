@@ -152,3 +152,44 @@ def test_a_tombstone_whose_search_fails_is_not_placed_by_a_guess(monkeypatch):
 
 def test_a_copied_record_gets_the_hash_of_its_source_in_an_empty_topic(monkeypatch):
     assert placed(monkeypatch, b"v", None, set(), EMPTY) == ((HOME,), False)
+
+
+@pytest.mark.parametrize(("configured", "expected"), [(None, "murmur2"), ("crc32", "crc32")])
+def test_a_record_without_a_key_is_left_to_the_configured_partitioner(monkeypatch, configured, expected):
+    monkeypatch.setattr(single_write, "check_target", lambda *_: None)
+    choice = PartitionerChoice(None, configured)
+    assert single_write.place_record(None, NewRecord(None, b"v"), "t", None, choice, Deadline(5)) == (
+        (None,),
+        "",
+        expected,
+    )
+
+
+def test_a_loaded_key_that_the_topic_lacks_has_no_newer_record(monkeypatch):
+    monkeypatch.setattr(key_placement, "topic_configs", lambda *_: ({"t": [SimpleNamespace(value="compact")]}, {}))
+    monkeypatch.setattr(key_placement, "newest_records", lambda *_: [(0, NewRecord(b"k", b"new", (), 6))])
+    loaded = [NewRecord(key, b"old", (), 0) for key in (b"k", b"other")]
+    assert "1 key" in key_placement.replacement_warning(None, "t", loaded)
+
+
+def test_an_export_that_another_hash_has_placed_is_placed_again_by_the_targets_hash():
+    assert choose_placement(NO_CHOICE, MURMUR, KeyLayout(keys("crc32", 4), None)) == ("murmur2", False)
+
+
+@pytest.mark.parametrize(
+    ("source", "choice", "warns"),
+    [
+        (KeyLayout(BY_HAND, 5), NO_CHOICE, True),
+        (KeyLayout(BY_HAND, 5), PartitionerChoice(None, "murmur2"), False),
+        (KeyLayout((), 5), NO_CHOICE, False),
+        (None, NO_CHOICE, False),
+    ],
+)
+def test_a_guessed_partitioner_warns_unless_it_was_chosen_or_no_key_is_copied(source, choice, warns):
+    assert bool(placement_doubt("t", Placement("murmur2"), choice, EMPTY, source, "")) is warns
+
+
+def test_a_key_that_the_target_has_in_another_partition_warns_without_any_hash():
+    source, target = KeyLayout({(b"a", 0)}, 2), KeyLayout({(b"a", 1)}, 2)
+    assert placement_doubt("t", Placement("murmur2", True), NO_CHOICE, target, source, "")
+    assert not placement_doubt("t", Placement("murmur2", True), NO_CHOICE, source, source, "")

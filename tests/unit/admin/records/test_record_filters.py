@@ -59,3 +59,7 @@ def test_without_filters_there_is_nothing_to_ask() -> None:
 def test_what_cannot_be_a_filter_is_refused(filters: Filters, sentence: str) -> None:
     with pytest.raises(UsageError, match=sentence):
         filters.keep()
+
+
+def test_one_of_several_keys_is_enough() -> None:
+    assert [record.offset for record in filter(Filters(key=["order-2", "??"]).keep(), RECORDS)] == [1, 4]

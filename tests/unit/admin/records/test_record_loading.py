@@ -12,6 +12,7 @@ import pytest
 from logctl.admin.records import text
 from logctl.admin.records.csv_export import as_csv, title_line
 from logctl.admin.records.csv_loading import CsvOptions, reader_of
+from logctl.admin.records.masked_record import MaskedRecord
 from logctl.common.errors import UsageError
 from logctl.common.files.csv_rows import RowReader
 from logctl.wire.records import NewRecord, Record
@@ -153,3 +154,87 @@ def test_a_doubtful_row_gets_one_warning(row: bytes) -> None:
     warnings: list[str] = []
     load(b"id,n\n%s\n%s\n" % (row, row), warnings=warnings, key_column="id")
     assert [warning[:6] for warning in warnings] == ["line 2"]
+
+
+_NEW = b"topic,partition,offset,timestamp,key,value,headers,exact\n"
+
+
+@pytest.mark.parametrize(
+    ("cell", "time_ms"), [(b"", -1), (b"1970-01-01T01:00:01+01:00", 1000), (b"1970-01-01 00:00:02", 2000)]
+)
+def test_a_timestamp_is_in_utc_unless_it_has_a_zone_and_may_be_empty(cell: bytes, time_ms: int) -> None:
+    assert load(_NEW + b"t,,0,%b,,v,,\n" % cell) == [(NewRecord(None, b"v", (), time_ms), None)]
+
+
+def test_eight_digits_are_not_taken_for_a_date() -> None:
+    with pytest.raises(UsageError, match="timestamp"):
+        load(_NEW + b"t,0,0,20260131,k,v,,\n")
+
+
+def test_a_row_with_only_the_last_cell_is_a_record() -> None:
+    assert load(_NEW + b't,0,0,,,,,"{""value"":null}"\n') == [(NewRecord(None, None, (), -1), 0)]
+
+
+@pytest.mark.parametrize("exact", [b'{""headers"":[{""key"":""a"",""value"":""1,b=2""}]}', b'{""json"":1}'])
+def test_a_last_cell_that_does_not_fit_its_row_is_refused(exact: bytes) -> None:
+    with pytest.raises(UsageError, match="exact"):
+        load(_NEW + b't,0,0,,k,v,a=3,"%b"\n' % exact)
+
+
+@pytest.mark.parametrize(("table", "count"), [(b"key,value,exact\nk,v,\n", 0), (b"key,value,exact,note\nk,v,,x\n", 1)])
+def test_an_export_warns_only_of_columns_that_it_leaves_out(table: bytes, count: int) -> None:
+    warnings: list[str] = []
+    load(table, warnings=warnings)
+    assert len(warnings) == count
+
+
+def test_a_masked_record_is_still_known_as_masked_when_it_is_loaded() -> None:
+    rows = load(exported(MaskedRecord(*record(b"k", b"***")), record(b"k", b"***")))
+    assert [row.is_masked for row in rows] == [True, False]
+
+
+def test_the_last_cell_is_empty_where_the_plain_reading_is_right() -> None:
+    assert exported(record(b"k", b"v", (("a", b"1"),)), null=b"NULL").endswith(b",k,v,a=1,\n")
+    assert exported(record(b"k", b"")).endswith(b",k,,,\n")
+
+
+def test_a_share_groups_export_has_the_delivery_count_before_the_last_cell() -> None:
+    line = as_csv(b"", text.Forms())("t", 3, text.CountedRecord.of(record(b"k", b"v"), 4))
+    [row] = csv.DictReader(io.StringIO((title_line(True) + line).decode()))
+    assert (row["delivery_count"], row["exact"]) == ("4", "")
+
+
+def test_a_cell_that_a_schema_will_encode_is_read_as_json() -> None:
+    [row] = load(b'key,value,exact\nk,"{""a"": 1}",\n', encoded=["value"])
+    assert (row.record.key, row.record.value) == (b"k", b'{"a":1}')
+
+
+def test_a_json_column_keeps_its_capitals_and_takes_the_text_for_null() -> None:
+    rows = load(b'a,,b\n"[""Ab""]",,x\nN/A,,y\n', json_columns=("a",), null="N/A")
+    assert [row.record.value for row in rows] == [b'{"a":["Ab"],"b":"x"}', b'{"a":null,"b":"y"}']
+
+
+@pytest.mark.parametrize(("form", "stored"), [("msgpack", b"\xa1a"), ("cbor", b"\x61a")])
+def test_a_decoded_string_of_a_format_is_loaded_as_its_stored_bytes(form: str, stored: bytes) -> None:
+    value = text.DecodedJson.of(b'"a"')
+    value.form = form
+    assert load(exported(record(None, value)))[0].record.value == stored
+
+
+def test_a_document_that_is_only_for_display_is_not_loaded() -> None:
+    with pytest.raises(UsageError, match="for display"):
+        text.record_of({"value": {"a": "/w=="}, "value_encoding": "display"}, 1, ())
+
+
+@pytest.mark.parametrize(
+    "item", [{"value": {"a": "b"}}, {"value": None}, {"value": "MQ==", "value_encoding": "base64"}]
+)
+def test_only_plain_text_is_parsed_for_a_schema(item: dict[str, Any]) -> None:
+    parsed = dict(item)
+    text.parse_document(parsed, "value", 1)
+    assert parsed == item
+
+
+def test_a_file_that_changes_from_windows_text_to_utf_8_is_refused() -> None:
+    with pytest.raises(UsageError, match="line 3"):
+        load(b"name\n" + "Zoë\n".encode("cp1252") + "Zoë\n".encode())

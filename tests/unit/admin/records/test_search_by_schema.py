@@ -1,7 +1,7 @@
 """Searches compare fields as their schema declares them, and warn of binary values without a schema."""
 
 import json
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 
 import pytest
 
@@ -164,3 +164,26 @@ def test_a_path_need_not_name_the_branch_of_a_union(tmp_path, parts, masks):
 def test_a_value_that_a_mask_for_a_field_hides_whole_is_no_miss(value, search, is_examined):
     with nullcontext() if is_examined else pytest.raises(Unexamined, match="masked whole"):
         assert found(reading_of(MASKED), [value], search) == []
+
+
+@pytest.mark.parametrize("value", [b"\xff\xfe\0\1", b"\xff\xfe\0\1\2\3\4\5"])
+def test_a_binary_key_of_eight_bytes_warns_even_if_a_schema_may_describe_it(tmp_path, value):
+    reading, _ = topic(tmp_path / "o.avsc", '"string"', [], parts=())
+    selection = RecordSelection(reading, Filters(key="a"))
+    with suppress(Unexamined):
+        selection.selected("t", Record(0, 0, value, None, ()))
+    assert ("--key-format" in selection.binary_warning) is (len(value) == 8)
+
+
+def test_a_regular_expression_reads_only_its_own_header():
+    selection = RecordSelection(reading_of(), search="header:a~müller")
+    headers = [("a", rb'"m\u00fcller"'), ("b", "müller".encode())]
+    assert [bool(selection.selected("t", Record(0, 0, None, b"", (one,)))) for one in headers] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("stored", "is_in_day"),
+    [("2026-03-01T00:00:00", True), ("2026-03-02T00:00:00Z", False), ("2026-03-02T00:30:00+01:00", True)],
+)
+def test_a_day_ends_before_the_next_midnight_in_utc(stored, is_in_day):
+    assert bool(found(reading_of(), [json.dumps({"at": stored}).encode()], "$.at = 2026-03-01")) is is_in_day
