@@ -124,3 +124,23 @@ def test_hashes_within_an_array_equal_those_of_single_keys(count):
     lengths = np.array(list(map(len, keys)), np.int64)
     hashes = murmur2_at(np.frombuffer(b"".join(keys), np.uint8), np.cumsum(lengths) - lengths, lengths)
     assert hashes.tolist() == list(map(murmur2, keys))
+
+
+@pytest.mark.parametrize(
+    ("skips", "expected"),
+    [(True, [(1, [], None), (2, [1], None), (2, [], None)]), (False, [(1, [], None), (1, [], 1)])],
+)
+def test_a_copy_stops_at_a_record_that_cannot_be_examined_unless_it_skips_it(skips, expected):
+    reading = RecordReading(ClusterTarget(properties=("logctl.mask=value:$.pin",)), ConnectionSettings(()))
+    batch = build_batch([NewRecord(None, b'{"a":"wanted"}'), NewRecord(None, b"\xff")])
+    copy = copy_to(None) | {"skips_unreadable": skips}
+    made = chunks_of(copy, [batch], 0, 2, 1 << 20, RecordSelection(reading, search="wanted"))
+    found = [(one.until, [offset for offset, _ in one.unexamined], one.refused and one.refused.offset) for one in made]
+    assert found[: len(expected)] == expected
+
+
+def test_a_first_record_that_is_too_large_stops_a_copy_by_key_at_once():
+    chunk = next(
+        chunks_of(copy_to(3), [build_batch([NewRecord(b"k", bytes(500))], base_offset=7)], 7, 8, 999, limit=99)
+    )
+    assert (chunk.batches, chunk.until, chunk.refused.offset) == ((), 7, 7)
