@@ -1,9 +1,12 @@
 """A time of day means its latest occurrence, in its zone."""
 
 from datetime import datetime
+from types import SimpleNamespace
 
 import pytest
 
+from logctl.common import times
+from logctl.common.errors import UsageError
 from logctl.common.times import parse_time_ms
 
 
@@ -26,3 +29,11 @@ def utc_ms(text):
 )
 def test_a_time_of_day_is_its_latest_occurrence_in_its_zone(text, meant):
     assert parse_time_ms(text, present_ms=utc_ms("2026-03-02T18:00")) == utc_ms(meant)
+
+
+def test_since_allows_for_a_clock_that_is_behind_but_refuses_the_future(monkeypatch):
+    now_s, skew_s = 1_770_000_000, times.CLOCK_SKEW_MS // 1000
+    monkeypatch.setattr(times, "time", SimpleNamespace(time=lambda: now_s))
+    assert times.parse_age_s(f"@{now_s + skew_s}") == 0
+    with pytest.raises(UsageError, match="future"):
+        times.parse_age_s(f"@{now_s + skew_s + 1}")

@@ -57,3 +57,28 @@ def test_the_broker_settles_the_outcomes_whose_markers_were_not_read(shown, trou
             watch.shown(PLACE, walked[offset][1])
         watch.settle(cluster)
     assert (watch.has_aborted, watch.has_undecided) == expected
+
+
+def test_a_marker_before_a_shown_batch_does_not_decide_it():
+    walked, watch = fill(ScriptedPartition()), AbortWatch()
+    watch.shown(PLACE, walked[6][1])
+    watch.walked(PLACE, walked[5:6])
+    assert not watch.has_aborted
+
+
+@pytest.mark.parametrize(("shown", "expected"), [([8], (False, True)), ([0, 2], (True, False))])
+def test_settling_reaches_the_last_shown_batch_also_over_several_fetches(monkeypatch, shown, expected):
+    with ScriptedCluster(1, topics={"t": [1]}) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        logs, watch, cluster = ScriptedLogs(scripted), AbortWatch(), Cluster(client)
+        walked, answer = fill(logs.partitions[0]), logs._one
+
+        def one_batch(asked, trouble):
+            asked.partition_max_bytes = 1
+            return answer(asked, trouble)
+
+        monkeypatch.setattr(logs, "_one", one_batch)
+        cluster.refresh(Deadline(10), ["t"])
+        for offset in shown:
+            watch.shown(PLACE, walked[offset][1])
+        watch.settle(cluster)
+    assert (watch.has_aborted, watch.has_undecided) == expected

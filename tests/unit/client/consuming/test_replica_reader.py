@@ -58,3 +58,35 @@ def test_an_empty_span_and_a_compacted_end_have_no_batches():
 def test_a_replica_that_withholds_records_never_passes_for_read(fields):
     with pytest.raises(LogctlError):
         read(Range(0, 5), **fields)
+
+
+def answered(monkeypatch, *responses):
+    """Return the offsets that a replica with one record serves after these responses."""
+    monkeypatch.setattr(replica_reader, "_CATCH_UP_S", 10.0)
+    monkeypatch.setattr(Deadline, "pause", lambda *_: None)
+    log = ScriptedPartition()
+    log.add(b"v")
+    left = iter([*responses, response_of(records=bytes(log.batches[0]), preferred_read_replica=0)])
+    cluster = SimpleNamespace(topic_ids={}, address=str, client=SimpleNamespace(ask=lambda *_: next(left)))
+    return [
+        one[0].base_offset for one in replica_reader.replica_batches(cluster, 1, ("t", 0), Range(0, 1), Deadline(10))
+    ]
+
+
+def response_of(throttle_time_ms=0, **fields):
+    answer = PartitionData(**{"high_watermark": 1, "log_start_offset": 0, "records": b""} | fields)
+    return FetchResponse(throttle_time_ms=throttle_time_ms, responses=[FetchableTopicResponse(partitions=[answer])])
+
+
+@pytest.mark.parametrize(
+    "response",
+    [response_of(throttle_time_ms=5), FetchResponse(), response_of(error_code=errors.NOT_LEADER_OR_FOLLOWER)],
+)
+def test_a_quota_or_a_passing_error_only_delays_the_read(monkeypatch, response):
+    assert answered(monkeypatch, response) == [0]
+
+
+@pytest.mark.parametrize("make", [response_of, FetchResponse])
+def test_a_lasting_error_ends_the_read_at_once(monkeypatch, make):
+    with pytest.raises(LogctlError):
+        answered(monkeypatch, make(error_code=errors.TOPIC_AUTHORIZATION_FAILED))
