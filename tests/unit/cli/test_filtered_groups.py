@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.records.decoding import UndecodedText
 from logctl.admin.records.search_terms import Unexamined
 from logctl.admin.records.text import Undecodable
 from logctl.cli.record.decoded import ReportedSelection
@@ -64,3 +65,10 @@ def test_undecodable_records_make_the_read_partial_also_beyond_the_warnings():
     assert len(selection.warnings(Delivered("t", 0, records))) == 20
     with pytest.raises(PartialFailure, match="25 records"):
         selection.finish()
+
+
+def test_plain_text_among_decoded_records_is_reported_once_for_each_topic():
+    selection, text = reported(), UndecodedText.of(b"x", "no schema id")
+    selection.selection.reading.choice.parts = ("value",)
+    records = [Record(offset, 0, None, text, ()) for offset in range(2)]
+    assert [len(selection.warnings(Delivered(topic, 0, records))) for topic in "aab"] == [1, 0, 1]
