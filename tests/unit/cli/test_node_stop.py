@@ -8,6 +8,7 @@ from support.fakes.fixed_results import fix_results, offline_session
 
 from logctl.admin.contexts import contexts
 from logctl.admin.contexts.contexts import Context
+from logctl.admin.contexts.inventory import listing_context
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.nodes import local_node
 from logctl.cli.node import local_logs, stop
@@ -84,3 +85,42 @@ def test_an_outage_needs_an_answer_or_yes_or_blocking(stopped, monkeypatch):
     with pytest.raises(Declined):
         stopped("1")
     assert stopped("1", typed=["yes"]) == stopped("1", blocking=True) == DEFAULT
+
+
+def test_a_node_of_the_default_folder_that_has_lost_its_directory_is_stopped_there(stopped, monkeypatch):
+    fix_results(monkeypatch, stop, lost_nodes=[LocalNode(2, "c", "gone", "offline", 7)])
+    assert stopped("2") == DEFAULT
+
+
+def test_an_address_without_a_context_has_no_guard():
+    stop._refuse_guarded(None, None)
+
+
+@pytest.mark.parametrize(
+    ("target", "current", "listing"),
+    [
+        (ClusterTarget(), "site", MACHINES),
+        (ClusterTarget(), "dev", None),
+        (ClusterTarget(), None, None),
+        (ClusterTarget(bootstrap="other:1"), "site", None),
+        (ClusterTarget(context="site"), "dev", MACHINES),
+        (ClusterTarget(bootstrap="other:1", context="site"), "dev", MACHINES),
+    ],
+)
+def test_the_machines_are_those_of_the_context_in_use(target, current, listing):
+    contexts.update_contexts(
+        lambda _: contexts.Contexts(current, {"site": MACHINES, "dev": LOCAL._replace(name="dev")})
+    )
+    found = listing_context(target)
+    assert (found and found.name) == (listing and listing.name)
+
+
+def test_each_node_of_a_cluster_is_stopped_in_its_own_folder(monkeypatch):
+    nodes = {node: LocalNode(node, "c", f"/{folder}/node-{node}", "") for node, folder in enumerate("aba", 1)}
+    connected, stops = offline_session()._replace(connection_settings=ConnectionSettings(())), {}
+    fix_results(monkeypatch, session, connected=nullcontext(connected))
+    fix_results(monkeypatch, local_node, local_nodes_of=nodes)
+    monkeypatch.setattr(stop, "_stop_local", lambda _, folder, node_ids, __: stops.update({folder.name: node_ids}))
+    options = StartingOptions(CommonOptions(ClusterTarget(), "60s", ChangeFlags()), None, frozenset({"bootstrap"}))
+    stop.stop_nodes(options, ["1", "2", "3"], None, blocking=False)
+    assert stops == {"a": [1, 3], "b": [2]}

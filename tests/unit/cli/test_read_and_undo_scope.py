@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.contexts.session import SILENT
 from logctl.admin.contexts.target import ClusterTarget
@@ -77,3 +78,14 @@ def test_undo_last_deletes_no_records_of_a_cluster_that_nobody_selected(monkeypa
             journal_selection.refuse_loss_elsewhere(undo, last, [last], case.target)
     else:
         journal_selection.refuse_loss_elsewhere(undo, last, [last], case.target)
+
+
+def test_only_a_topics_own_estimate_of_lost_records_counts(monkeypatch):
+    found = [
+        SimpleNamespace(kind=kind, fields={"topic": topic, "records": count})
+        for kind, topic, count in (("topic-deleted", "t", 0), ("topic-deleted", "other", 5), ("readers", "t", None))
+    ]
+    fix_results(monkeypatch, estimates, consequences_of=found)
+    fix_results(monkeypatch, journal_selection, load=SimpleNamespace(current="test"), records_of=[])
+    undo = SimpleNamespace(plan=SimpleNamespace(topics_losing_records={"t"}), session=None)
+    journal_selection.refuse_loss_elsewhere(undo, SimpleNamespace(context="prod", plan_id="p"), [], ClusterTarget())

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 import typer
-from support.fakes.fixed_results import fix_results
+from support.fakes.fixed_results import commands_in, fix_results
 
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.cli.service import again, background, run_command
@@ -146,3 +146,34 @@ def test_a_cluster_that_a_variable_names_becomes_an_option_of_the_stored_command
     place = SimpleNamespace(command_path="logctl sql run", command=SimpleNamespace(params=[]))
     common = {"place": place, "bootstrap": None, "context": None}
     assert run_command._words(common, SimpleNamespace(target=target)) == ["sql", "run", *words]
+
+
+def test_only_the_variables_that_were_set_are_needed_again(monkeypatch, site):
+    monkeypatch.delenv("KAFKA_OPTS", raising=False)
+    assert "KAFKA_OPTS" not in again.launch_of([], is_detached=True, data=None).needed_variables
+    monkeypatch.setenv("KAFKA_OPTS", "-Dx=1")
+    store_launch("m", LAUNCH._replace(needed_variables=["KAFKA_OPTS"]))
+    start_command("m")
+    assert len(site.runs) == 1
+
+
+def test_a_service_without_a_description_starts_from_its_stored_options(site):
+    site.service = None
+    start_command("m")
+    assert len(site.runs) == 1
+    with pytest.raises(OperationFailed):
+        again.run_again("other", None, "60s")
+
+
+@pytest.mark.parametrize("service", [RUNNING, STOPPED])
+def test_only_a_running_service_must_be_stopped_before_a_start_by_hand(site, service):
+    site.service = service
+    store_launch("m", LAUNCH._replace(secret_options=["-X SECRET"]))
+    with pytest.raises(OperationFailed) as refused:
+        restart_command("m")
+    assert ("service stop m" in commands_in(refused.value.hint)) == service.is_running
+
+
+@pytest.mark.parametrize("name", ["m", "never-started"])
+def test_a_predecessor_without_a_cluster_folder_passes_on_none(site, name):
+    assert run_command._stop_predecessor(name, 1.0) is None

@@ -12,7 +12,8 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.nodes import local_start
 from logctl.common.errors import Declined, UsageError
 from logctl.common.node_description import LocalNode
-from logctl.local import lifecycle, missing_cluster, moved_folder, start_options, volumes
+from logctl.local import engine_choice, lifecycle, missing_cluster, moved_folder, start_options, volumes
+from logctl.local.apache import tiering
 from logctl.local.apache.releases import is_older_release, refuse_older_release
 from logctl.local.folder_copies import cluster_id_of, note_location
 from logctl.local.jvm.jdk import heap_size
@@ -20,6 +21,7 @@ from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.local_cluster import ClusterLayout, LayoutMember, save_layout
 from logctl.local.lost_nodes import OFFLINE
 from logctl.local.missing_cluster import missing_cluster_warnings
+from logctl.local.node_engines import NodeEngines
 from logctl.local.reporter import Reporter
 from logctl.local.secured_folder import admin_properties
 from logctl.local.start_flags import StartFlags
@@ -134,3 +136,54 @@ def test_a_heap_is_given_in_the_units_of_the_jvm():
     for text in "0", "1023KiB", "large":
         with pytest.raises(UsageError):
             heap_size(text)
+
+
+@pytest.mark.parametrize(
+    ("engines", "stored_version", "flags", "is_refused"),
+    [
+        (NodeEngines("apache"), "4.2.0", {}, True),
+        (NodeEngines("apache"), "4.2.0", {"kafka_version": "4.3.0"}, False),
+        (NodeEngines("apache"), "4.2.0", {"engine": "logctl"}, False),
+        (NodeEngines("logctl"), None, {"engine": "apache", "kafka_version": "4.2.0"}, True),
+        (NodeEngines("logctl", {2: "apache"}), "4.2.0", {}, True),
+    ],
+)
+def test_no_node_starts_with_an_apache_kafka_older_than_its_folder(
+    folder, monkeypatch, engines, stored_version, flags, is_refused
+):
+    (folder / "node-2").mkdir()
+    (folder / "node-2/meta.properties").write_text("cluster.id=first\nnode.id=2\n")
+    fix_results(monkeypatch, engine_choice, load_engines=engines, kafka_version_of=stored_version)
+    fix_results(monkeypatch, tiering, stored_tiering=SimpleNamespace(metadata_level=30))
+    with pytest.raises(Declined) if is_refused else nullcontext():
+        engine_choice._refuse_older_kafka(folder, StartFlags(**flags))
+
+
+def test_a_stopped_node_is_listed_beside_a_node_without_its_directory(folder, monkeypatch):
+    fix_results(monkeypatch, lifecycle, lost_nodes=[LocalNode(2, "first", "gone", OFFLINE, 7)])
+    assert [node.node_id for node in lifecycle._with_lost_nodes(folder)] == [1, 2]
+
+
+def test_no_empty_cluster_is_announced_while_a_node_runs_without_its_directory(folder, monkeypatch):
+    shutil.rmtree(folder / "node-1")
+    fix_results(monkeypatch, missing_cluster, lost_nodes=[LocalNode(1, "first", "gone", OFFLINE, 7)])
+    assert missing_cluster_warnings(folder) == []
+
+
+@pytest.mark.parametrize("has_layout", [False, True])
+def test_the_warning_says_whether_the_empty_cluster_has_another_id(folder, has_layout):
+    if has_layout:
+        save_layout(folder, ClusterLayout("first", (LayoutMember(1, 1, 1),)))
+    shutil.rmtree(folder / "node-1")
+    assert ("another id" in missing_cluster_warnings(folder)[0]) != has_layout
+
+
+@pytest.mark.parametrize(("started", "warned"), [({1: 1, 2: 2}, [{2}]), ({1: 1}, [])])
+def test_lost_records_are_looked_for_when_an_emptied_node_has_started(folder, monkeypatch, started, warned):
+    save_layout(folder, ClusterLayout("first", tuple(LayoutMember(node, node, node) for node in (1, 2))))
+    ready, found = SimpleNamespace(ports=started, addresses=[]), []
+    fix_results(monkeypatch, local_start, _wait_until_listed=None)
+    monkeypatch.setattr(local_start, "_warn_of_losses", lambda folder, ports, lost, reporter: found.append(lost))
+    monkeypatch.setattr(lifecycle, "start", lambda folder, flags, reporter, on_ready, *_, **__: on_ready(ready))
+    local_start.start_folder(folder, StartFlags(), Reporter())
+    assert found == warned

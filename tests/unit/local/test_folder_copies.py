@@ -7,12 +7,13 @@ import shutil
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.journal.recorded_clusters import records_of
 from logctl.common.node_description import LocalNode, publish
 from logctl.local import known_folders, local_nodes
-from logctl.local.folder_copies import as_copy, cluster_id_of, note_location
+from logctl.local.folder_copies import as_copy, cluster_id_of, last_cluster_id, note_location, ports_of_copies
 
 
 def lay_out(folder, port):
@@ -108,3 +109,46 @@ def test_a_folder_of_another_cluster_is_not_the_original_of_a_moved_folder(live,
     as_copy(old_copy, gets_new_ports=True).separate()
     note_location(old_copy)
     assert as_copy(live.rename(live.with_name("moved"))) is None
+
+
+def test_a_folder_whose_nodes_run_gets_no_new_id(live, monkeypatch):
+    folder = shutil.copytree(live, live.with_name("copy"))
+    fix_results(monkeypatch, local_nodes, running_in=["node 1"])
+    assert as_copy(folder) is None
+
+
+def test_empty_folders_are_no_copies_of_each_other(live):
+    (empty := live.with_name("empty")).mkdir()
+    known_folders.remember(empty)
+    note_location(empty)
+    assert as_copy(shutil.copytree(empty, live.with_name("new"))) is None
+
+
+def test_the_ports_of_another_cluster_are_not_those_of_a_copy(live, old_copy):
+    assert ports_of_copies("first", [("127.0.0.1", 101)]) == {201, 202}
+    (old_copy / "nodes.json").write_text((old_copy / "nodes.json").read_text().replace("first", "other"))
+    assert ports_of_copies("first", [("127.0.0.1", 101)]) == set()
+
+
+def test_a_moved_folder_is_the_original_after_its_next_start(live):
+    note_location(live)
+    note_location(moved := live.rename(live.with_name("moved")))
+    assert as_copy(shutil.copytree(moved, live)).original == moved
+
+
+def test_the_noted_id_follows_a_new_cluster_and_outlasts_its_log_directories(live):
+    note_location(live)
+    (live / "nodes.json").write_text('{"cluster_id": "second"}')
+    note_location(live)
+    for path in [live / "nodes.json", *live.glob("node-*/meta.properties")]:
+        path.unlink()
+    note_location(live)
+    assert last_cluster_id(live) == "second"
+
+
+@pytest.mark.parametrize(("holder", "state"), [(7, "running"), (8, "starting")])
+def test_a_moved_description_counts_only_for_the_process_that_holds_the_lock(live, monkeypatch, holder, state):
+    publish(LocalNode(1, "first", str(live / "node-1"), "running", pid=7))
+    fix_results(monkeypatch, local_nodes, lock_holder=holder)
+    node = local_nodes.describe(live.rename(live.with_name("moved")) / "node-1")
+    assert (node.state, node.pid) == (state, holder)

@@ -9,6 +9,7 @@ from logctl.common.errors import UsageError
 from logctl.local import start_options
 from logctl.local.bundled.several_nodes import start_of
 from logctl.local.local_cluster import ClusterLayout, LayoutMember, save_layout
+from logctl.local.node_settings import with_shifted_ports
 from logctl.local.start_flags import StartChoice
 from logctl.local.start_options import StartOptions
 from logctl.security.secrets import Secret
@@ -81,3 +82,16 @@ def test_a_restart_warns_of_a_stored_value_in_a_stronger_unit():
     options = StartOptions(settings={"log.retention.ms": "20000", **edits})
     (warning,) = override_warnings(options, [1, 2], edits, RunningSettings({}))
     assert warning.endswith("set log.retention.ms instead")
+
+
+def test_a_shifted_port_stays_zero_or_within_the_range_of_ports():
+    assert with_shifted_ports("A://host:0,B://host:65534", 1) == "A://host:0,B://host:65535"
+    assert with_shifted_ports("A://host:0", -1) == "A://host:0"
+    for listeners, distance in ("A://host:65535", 1), ("A://host:1", -1):
+        with pytest.raises(UsageError):
+            with_shifted_ports(listeners, distance)
+
+
+def test_a_removed_setting_cannot_be_overridden():
+    options = StartOptions(settings={"log.retention.ms": "20000"})
+    assert override_warnings(options, [1], {"log.retention.hours": None}, RunningSettings({})) == ()

@@ -11,7 +11,9 @@ from logctl.admin.nodes import start
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Declined
 from logctl.common.node_description import LocalNode
+from logctl.local import start_options
 from logctl.local.local_cluster import identity_of, set_aside
+from logctl.local.start_options import StartOptions
 from logctl.local.volumes import check_volumes, note_volumes
 
 
@@ -77,3 +79,25 @@ def test_a_removed_node_on_a_mount_point_keeps_its_files_on_that_volume(tmp_path
         assert kept == log_dir / "lost+found" / name
         assert {path.name for path in kept.iterdir()} == {"meta.properties", "orders-0"}
         assert identity_of(log_dir) is None
+
+
+@pytest.mark.parametrize("name", ["log.dirs", "log.dir"])
+def test_a_log_directory_outside_the_folder_needs_its_volume(tmp_path, folder, mounts, name):
+    start_options.save(folder, StartOptions(settings={name: str(tmp_path / "other/logs")}))
+    mounts.add(tmp_path / "other")
+    note_volumes(folder)
+    mounts.clear()
+    with pytest.raises(Declined):
+        check_volumes(folder, yes=False)
+
+
+def test_a_log_directory_that_was_copied_off_its_volume_may_start(folder, mounts):
+    mounts.add(folder)
+    note_volumes(folder)
+    mounts.clear()
+    (folder / "node-1/meta.properties").touch()
+    assert check_volumes(folder, yes=False) == ""
+
+
+def test_a_dry_run_of_node_start_starts_nothing():
+    assert start.start_nodes(Mock(), {"nodes": [], "cluster_id": "c"}, True) == {}

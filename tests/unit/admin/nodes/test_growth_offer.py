@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from unittest.mock import MagicMock, Mock
 
 import pytest
+from support.fakes.fixed_results import commands_in, fix_results
 
 from logctl.admin.contexts import contexts, session
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.moves.gates import ClosedGate, pass_gates
-from logctl.admin.nodes import local_start, secured_folder
-from logctl.common.errors import Declined, UsageError
+from logctl.admin.nodes import local_start, secured_folder, single_replicas
+from logctl.common.errors import Declined, OperationFailed, UsageError
 
 
 @pytest.mark.parametrize("detach", [True, False])
@@ -53,3 +55,44 @@ def test_the_context_of_a_folder_gets_the_login_when_its_nodes_are_secured(tmp_p
     assert (own.command_config, own.backup_store) == (str(tmp_path / "own/tls/admin.properties"), "/backups")
     with pytest.raises(UsageError, match="another cluster"):
         secured_folder.save_context(tmp_path / "other", ADDRESSES)
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"properties": {"sasl.mechanism": "PLAIN"}},
+        {"command_config": "/other.properties"},
+        {"proxy": "socks5://proxy:1080"},
+        {"address_map": {"127.0.0.1:1": "elsewhere:1"}},
+    ],
+)
+def test_a_namesake_context_with_its_own_login_or_route_is_kept(tmp_path, fields):
+    add(context := Context("own", "127.0.0.1:1", **fields))
+    with pytest.raises(UsageError):
+        secured_folder.save_context(tmp_path / "own", ADDRESSES)
+    assert contexts.load().named("own") == context
+
+
+def test_a_move_leaves_a_context_without_a_login_alone(tmp_path):
+    add(context := Context("other", "127.0.0.1:9"))
+    secured_folder.move_contexts(tmp_path / "new", tmp_path / "old")
+    assert contexts.load().named("other") == context
+
+
+@pytest.mark.parametrize(
+    ("topics", "offer", "notes", "warnings"),
+    [
+        ([], None, 0, 0),
+        (["t"], None, 1, 0),
+        (["t"], Mock(return_value=True), 0, 0),
+        (["t"], Mock(side_effect=Declined("no")), 2, 0),
+        (["t"], Mock(side_effect=OperationFailed("broken")), 1, 1),
+    ],
+)
+def test_topics_that_stay_unreplicated_get_a_command(tmp_path, monkeypatch, topics, offer, notes, warnings):
+    connected, reporter = Mock(**{"cluster.refresh.return_value.topics": topics}), Mock()
+    fix_results(monkeypatch, session, open_session=nullcontext(connected))
+    fix_results(monkeypatch, single_replicas, topics_with_minimum_of_one=[])
+    local_start._replicate(tmp_path, Mock(members=[Mock(port=1)] * 3), Mock(yes=False), "", reporter, offer)
+    assert (reporter.note.call_count, reporter.warn.call_count) == (notes, warnings)
+    assert not notes or commands_in(reporter.note.call_args.args[0])[0].startswith("reassign execute")

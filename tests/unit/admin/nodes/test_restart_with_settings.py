@@ -3,13 +3,17 @@
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results, offline_session, setting
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.file_defaults import FILE_DEFAULTS
+from logctl.admin.nodes import stored_settings
 from logctl.admin.nodes.stored_settings import RestartWithSettings, observe_settings, store_settings
+from logctl.client.admin.configs import Entity
 from logctl.common.errors import UsageError
 from logctl.local import start_options
+from logctl.local.node_engines import NodeEngines
 from logctl.local.start_options import StartOptions
 from logctl.security.secrets import HIDDEN, Secret
 
@@ -55,3 +59,34 @@ def test_a_dry_run_and_a_plan_without_its_secret_store_nothing(folder):
     assert start_options.load(folder) == BEFORE
     store_settings(None, arguments, False)
     assert start_options.load(folder) == BEFORE._replace(of_nodes={2: {MS: "5"}})
+
+
+@pytest.mark.parametrize(("for_all", "node_ids"), [(True, []), (False, [2])])
+def test_a_request_is_for_its_nodes_and_shows_their_running_values_without_secrets(
+    folder, monkeypatch, for_all, node_ids
+):
+    def describe_each(cluster, asked, deadline, names):
+        values = {MS: None, "num.io.threads": "8", "ssl.key.password": "old", "other": "1"}
+        configs = [setting(name, default=value) for name, value in values.items()]
+        return SimpleNamespace(answers={entity: configs for entity in asked if entity == Entity("broker", "2")})
+
+    monkeypatch.setattr(stored_settings, "describe_each", describe_each)
+    restart = SimpleNamespace(folder=str(folder), nodes=[SimpleNamespace(node_id=2)])
+    edits = {MS: "5", "num.io.threads": "4", "ssl.key.password": Secret("new")}
+    operation = RestartWithSettings.of(offline_session(brokers=[1, 2]), restart, edits, for_all=for_all)
+    assert (operation.node_ids, operation.running) == (node_ids, {"num.io.threads": "8"})
+
+
+def test_only_the_edited_settings_are_checked_for_a_nodes_engine(folder, monkeypatch):
+    (folder / "node-1").mkdir()
+    (folder / "node-1/meta.properties").write_text("cluster.id=c\nnode.id=1\n")
+    start_options.save(folder, StartOptions(settings={"log.flush.policy": "acks"}))
+    fix_results(monkeypatch, stored_settings, load_engines=NodeEngines("apache"))
+    assert stored_settings.checked_options(folder, [], {MS: "5"}).settings[MS] == "5"
+    with pytest.raises(UsageError):
+        stored_settings.checked_options(folder, [], {"log.flush.policy": "acks"})
+
+
+@pytest.mark.parametrize(("edit", "beginning"), [("5", f"store {MS}=5"), (None, f"remove {MS}")])
+def test_the_preview_tells_a_new_value_from_a_removal(folder, edit, beginning):
+    assert planned(folder, [], {MS: edit}).steps[0].sentence.startswith(beginning)

@@ -3,12 +3,13 @@
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_results import fix_results
+from support.fakes.fixed_results import commands_in, fix_results
 from support.fakes.move_snapshots import snapshot
 
 from logctl.admin.nodes import single_replicas, start_warnings
 from logctl.admin.nodes.start_warnings import config_losses, factor_warnings, folder_losses
 from logctl.local import local_nodes, start_options
+from logctl.local.apache import layout as apache_layout
 from logctl.local.local_cluster import ClusterLayout, LayoutMember, save_layout
 from logctl.local.start_flags import StartFlags
 from logctl.local.start_options import StartOptions
@@ -94,3 +95,57 @@ def test_groups_with_offsets_in_lost_partitions_get_a_reset(monkeypatch, is_comp
     _, reset, *rest = single_replicas.loss_warnings(None, {1})
     assert (reset.split("`")[1], len(rest)) == ("logctl group reset hit --topic a:0 --to-earliest", doubts)
     assert single_replicas.loss_warnings(None, {2}) == []
+
+
+def test_the_way_back_names_only_the_settings_that_change(folder):
+    flags = StartFlags(settings=["log.retention.bytes=1000"])
+    assert HOURS not in commands_in(folder_losses(folder, flags)[-1])[-1]
+
+
+@pytest.mark.parametrize(("factor", "warns"), [(1, False), (2, True), (32767, True)])
+def test_a_temporary_folder_has_one_broker(factor, warns):
+    assert len(list(factor_warnings(None, StartFlags(settings=[f"default.replication.factor={factor}"])))) == warns
+
+
+@pytest.mark.parametrize(("laid", "warns"), [(SimpleNamespace(brokers=[1, 2]), False), (None, True)])
+def test_the_brokers_of_apache_kafka_are_counted_in_its_layout(tmp_path, monkeypatch, laid, warns):
+    fix_results(monkeypatch, start_warnings, engine_of="apache")
+    fix_results(monkeypatch, apache_layout, load=laid)
+    assert len(list(factor_warnings(tmp_path, StartFlags(settings=["default.replication.factor=2"])))) == warns
+
+
+@pytest.mark.parametrize(("numbers", "text"), [([2, 0, 1], "0-2"), ([0, 1, 3], "0,1,3"), ([4], "4")])
+def test_lost_partitions_are_a_range_only_without_a_gap(numbers, text):
+    assert single_replicas._numbers_text(numbers) == text
+
+
+@pytest.mark.parametrize(
+    ("topic", "error_codes", "has_failure", "count"),
+    [("a", [0, 0], False, 1), ("__consumer_offsets", [0, 0], False, 2), ("a", [0, 14], False, 2), ("a", [0], True, 2)],
+)
+def test_lost_offsets_and_unread_groups_have_a_warning(monkeypatch, topic, error_codes, has_failure, count):
+    def fetch_offsets(cluster, groups, failures, deadline):
+        failures.update({"g": None} if has_failure else {})
+        return {}
+
+    answers = dict(enumerate(SimpleNamespace(groups=[], error_code=code) for code in error_codes))
+    view = SimpleNamespace(brokers=(), topics={topic: snapshot((1,)).topics["a"]})
+    listed = SimpleNamespace(answers=answers, complete=True)
+    fix_results(monkeypatch, single_replicas, look=view, list_broker_groups=listed)
+    monkeypatch.setattr(single_replicas, "fetch_offsets", fetch_offsets)
+    assert len(single_replicas.loss_warnings(None, {1})) == count
+
+
+@pytest.mark.parametrize(("lines", "found"), [("log.dir=/a\nnode.id=${env:ID}", ("/a", -1)), ("node.id=1", None)])
+def test_a_config_file_may_lack_a_directory_or_a_plain_node_id(tmp_path, lines, found):
+    (file := tmp_path / "server.properties").write_text(lines)
+    node = configured_node(str(file))
+    assert (node and (node[0].as_posix(), node[1])) == found
+
+
+@pytest.mark.parametrize(
+    ("setting", "change"),
+    [(f"{HOURS}=1", "from 30 d to 1 h"), ("log.retention.bytes=1024", "from unlimited to 1.0 KiB")],
+)
+def test_the_warning_has_the_old_and_the_new_value_in_their_unit(folder, setting, change):
+    assert change in folder_losses(folder, StartFlags(settings=[setting]))[0]
