@@ -5,7 +5,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.fixed_results import fix_results, offline_session
+from support.fakes.fixed_results import commands_in, fix_results, offline_session
 
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.inventory import RemoteHost
@@ -97,3 +97,28 @@ def test_only_the_expected_cluster_gives_running_settings(monkeypatch, listens, 
     session = offline_session(refresh=Mock(return_value=SimpleNamespace(cluster_id="c")))
     found = running_settings.read_running_settings(session._replace(expected_cluster_id=expected))
     assert (bool(found.brokers), bool(found.failure)) == (is_read, not is_read)
+
+
+@pytest.mark.parametrize(("started", "commands"), [("5", []), ("9", ["node restart --rolling"])])
+def test_a_restart_is_advised_only_for_a_changed_file(view, started, commands):
+    assert commands_in(" ".join(view(broker((started, "settings file"))).footnotes)) == commands
+
+
+@pytest.mark.parametrize(
+    ("layer", "running", "wanted"), [(("9", "settings file"), "9", "5"), ((None, "default"), None, "5")]
+)
+def test_a_pending_restart_has_its_line_and_both_values(view, layer, running, wanted):
+    [row] = view(broker(layer), machine=MACHINE._replace(settings_text=f"# retention\n{MS}=5\n")).items
+    assert (row["line"], row["machine"], row["inventory"]) == (2, running, wanted)
+
+
+def test_a_controller_has_no_running_settings_to_compare(view):
+    controller = MACHINE._replace(settings={"process.roles": "controller", "listeners": "CONTROLLER://k1:9093"})
+    assert not view({}, machine=controller, must_be_complete=True).errors
+
+
+@pytest.mark.parametrize(("words", "count"), [((), 1), (("--engine", "apache", "--translate"), 0)])
+def test_a_value_of_the_translation_is_no_pending_restart(view, words, count):
+    name = "transaction.state.log.replication.factor"
+    config = Config(name, "2", "settings file", False, False, False, "short", "", (Layer(name, "2", "settings file"),))
+    assert len(view({1: {name: config}}, words=words).items) == count

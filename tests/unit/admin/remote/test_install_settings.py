@@ -4,18 +4,18 @@ from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_results import fix_results, offline_session
+from support.fakes.fixed_results import commands_in, fix_results, offline_session
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.target import ConnectionSettings
 from logctl.admin.nodes.overridden_settings import RunningSettings
-from logctl.admin.remote import install_request
+from logctl.admin.remote import install_request, login_checks
 from logctl.admin.remote.install import InstallNodes, _change_warnings, _PlannedFile
 from logctl.admin.remote.install_request import InstallRequest, _Site
 from logctl.admin.remote.login_checks import refuse_lost_login
 from logctl.admin.remote.membership import Membership
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
-from logctl.common.errors import Declined
+from logctl.common.errors import AccessDenied, Declined
 
 ENABLED, HOURS, MS = "sasl.enabled.mechanisms", "log.retention.hours", "log.retention.ms"
 OLD, NEW = (RemoteHost(f"k{node}", f"k{node}", node_id=node) for node in (1, 2))
@@ -114,3 +114,71 @@ def test_an_update_says_that_it_starts_a_stopped_node_and_that_its_undo_stops_th
     install = InstallNodes((node,), {}, SimpleNamespace(cluster_id="c"), None, None, (), ())
     step = install._step(node, {"service": service, "unit": "digest"}, file, file, "python3")
     assert ("start the stopped node" in step.sentence, "interrupts clients" in step.undo.sentence) == (is_started,) * 2
+
+
+def test_a_variable_among_the_mechanisms_may_be_the_operators():
+    refuse_lost_login(OLD, sasl("PLAIN"), sasl("GSSAPI,${env:MORE}"), "PLAIN")
+
+
+@pytest.mark.parametrize(
+    ("kafka_name", "address", "commands"),
+    [
+        ("UNSUPPORTED_SASL_MECHANISM", "k1:9092", 2),
+        ("UNSUPPORTED_SASL_MECHANISM", "k2:9092", 0),
+        ("SASL_AUTHENTICATION_FAILED", "k1:9092", 0),
+    ],
+)
+def test_only_the_machine_that_refuses_the_mechanism_gets_a_way_back(monkeypatch, kafka_name, address, commands):
+    found = SiteSurvey({"k1": MachineSurvey("", settings=FILE | {"listeners": "A://k1:9092,B://k1:9094"})}, {})
+    machines = nullcontext(SimpleNamespace(hosts={"k1": OLD}))
+    fix_results(monkeypatch, login_checks, machines_of=machines, survey=found, node_hosts=[OLD])
+    error = AccessDenied(f"{address}: the login was refused")
+    error.kafka_name = kafka_name
+    session = offline_session()._replace(connection_settings=ConnectionSettings(()))
+    with pytest.raises(AccessDenied), login_checks.with_way_back(session):
+        raise error
+    assert len(commands_in(error.hint)) == commands
+
+
+def test_an_installed_machine_inherits_nothing_and_a_new_one_ignores_controllers(monkeypatch):
+    controller = {"process.roles": "controller", "listeners": "CONTROLLER://k0:9093", HOURS: "1"}
+    files = {"k0": controller, "k1": FILE, "k3": {name: FILE[name] for name in FILE.keys() - {HOURS}}}
+    members = [RemoteHost(f"k{node}", f"k{node}", node_id=node) for node in range(4)]
+    fix_results(monkeypatch, _Site, _find_membership=Membership({9: "k9:9093"}), _check_protection=None)
+    fix_results(monkeypatch, install_request, read_running_settings=RunningSettings({}))
+
+    def retention(host, *installed):
+        machines = {name: MachineSurvey("", "", cluster_id="c", settings=files[name]) for name in installed}
+        fix_results(monkeypatch, _Site, _survey=SiteSurvey(machines | {"k2": MachineSurvey()}, {}))
+        session = offline_session()._replace(connection_settings=ConnectionSettings(()))
+        return _Site(InstallRequest((host.name,)), session, [host], members, {}).node(host).settings.get(HOURS)
+
+    assert retention(NEW, "k0", "k1") == "720"
+    assert retention(NEW, "k0") == "1"
+    assert retention(members[3], "k1", "k3") is None
+
+
+@pytest.mark.parametrize(
+    ("peer", "failure", "count"), [(False, "no answer", 1), (False, "", 0), (True, "no answer", 0)]
+)
+def test_a_new_broker_that_can_read_no_peer_has_a_warning(monkeypatch, peer, failure, count):
+    peers = {"k1": MachineSurvey("", "", cluster_id="c", settings={"process.roles": "broker"})} if peer else {}
+    found = SiteSurvey(peers | {"k2": MachineSurvey()}, {})
+    fix_results(monkeypatch, _Site, _survey=found, _find_membership=Membership({9: "k9:9093"}))
+    fix_results(monkeypatch, install_request, read_running_settings=RunningSettings({}, failure))
+    session = offline_session()._replace(connection_settings=ConnectionSettings(()))
+    assert len(list(_Site(InstallRequest(("k2",)), session, [NEW], [OLD, NEW], {})._inventory_warnings())) == count
+
+
+def test_a_change_for_topics_reaches_the_step_with_its_broker(planned):
+    node, _ = planned(OLD, {HOURS: "1"})
+    file = _PlannedFile("/file", "", {}, {})
+    install = InstallNodes((node,), {}, SimpleNamespace(cluster_id="c"), None, None, (), ())
+    step = install._step(node, {"service": "active", "unit": "digest"}, file, file, "python3")
+    assert node.topic_defaults in step.arguments.values()
+    assert 1 in node.topic_defaults.values()
+
+
+def test_a_controller_gets_no_warning_about_overridden_settings(planned):
+    host, file = OLD._replace(settings={HOURS: "1"}), FILE | {MS: "5"}
+    assert planned(host, file=file | {"process.roles": "controller", "listeners": "CONTROLLER://k1:9093"})[1] == []

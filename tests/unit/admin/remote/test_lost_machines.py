@@ -1,5 +1,6 @@
 """Which machines a command leaves out: those that are lost or empty, and whose node the cluster does not need."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -8,9 +9,10 @@ from support.fakes.fixed_results import fix_results, offline_session
 from support.fakes.move_snapshots import snapshot
 
 from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.nodes.rolling import RollingFacts
-from logctl.admin.remote import lost_machines, machine_decommission, services
+from logctl.admin.remote import lost_machines, machine_decommission, renewal, services
 from logctl.admin.remote.machine_decommission import MachineDecommission
 from logctl.admin.remote.quorum_settings import QuorumSite
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
@@ -84,3 +86,25 @@ def test_a_running_broker_outside_the_inventory_is_named(monkeypatch, running, w
     session.cluster.refresh = Mock(return_value=SimpleNamespace(brokers=dict.fromkeys(running)))
     lost_machines.warn_of_unlisted(session, HOSTS)
     assert session.cluster.warn_operator.call_count == warnings
+
+
+def test_a_cluster_that_does_not_listen_is_not_waited_for(monkeypatch):
+    fix_results(monkeypatch, lost_machines, has_listening_server=False)
+    lost_machines.warn_of_unlisted(offline_session(refresh=Mock(side_effect=AssertionError)), HOSTS)
+
+
+@pytest.mark.parametrize(("names", "lost", "fails"), [((), {"k2"}, False), ((), set(), True), (("k2",), {"k2"}, True)])
+def test_a_renewal_of_certificates_skips_only_a_lost_machine_that_is_not_named(monkeypatch, names, lost, fails):
+    context = Context("site", nodes={"k1": {"node_id": 1}, "k2": {"node_id": 2}})
+    fix_results(
+        monkeypatch, renewal, inventory_context=context, machines_of=nullcontext(), SiteSecurity=Mock(),
+        survey=SiteSurvey({}, {"k2": LOST}), lost_among=lost, _refuse_unsecured=None, warn_of_unlisted=None,
+    )  # fmt: skip
+    with pytest.raises(Unreachable) if fails else nullcontext():
+        renewal.RenewalRequest(names, 30, None, False, None).resolve(offline_session())
+
+
+def test_a_silent_machine_whose_node_runs_has_a_warning_about_the_work_that_is_left():
+    decommission = MachineDecommission(None, HOSTS["k2"], None, ())
+    states = {"unreachable": "no answer"}, {"in_use": True}
+    assert [len(list(decommission._warnings(snapshot(), state, True))) for state in states] == [1, 0]

@@ -18,6 +18,7 @@ from logctl.admin.remote.node_checks import (
     refuse_unknown_client_listener,
     setting_mistakes,
 )
+from logctl.admin.remote.node_settings import client_listener, controller_listener
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.common.errors import Declined
 
@@ -90,3 +91,20 @@ def test_a_new_broker_needs_the_client_listener_of_its_peers(name, peers, is_ref
 
     with pytest.raises(Declined, match="CLIENTS") if is_refused else nullcontext():
         refuse_unknown_client_listener(RemoteHost("k4", "k4"), settings(name), [settings("SASL_SSL")] * peers)
+
+
+BROKER = {"process.roles": "broker", "listeners": "INTERNAL://:9094,CLIENTS://:9092"}
+CONTROLLER = {"process.roles": "controller", "listeners": "CONTROLLER://:9093"}
+
+
+@pytest.mark.parametrize(
+    ("settings", "peers"),
+    [(BROKER, [CONTROLLER]), (BROKER, [BROKER, BROKER | {"listeners": "OTHER://:9092"}]), (CONTROLLER, [BROKER])],
+)
+def test_controllers_need_no_client_listener_and_one_peer_with_it_suffices(settings, peers):
+    refuse_unknown_client_listener(HOST, settings, peers)
+
+
+def test_clients_and_voters_get_their_own_listener_wherever_it_is_listed():
+    settings = {"process.roles": "broker,controller", "listeners": "INTERNAL://:1,CONTROLLER://:2,CLIENTS://:3"}
+    assert (controller_listener(HOST, settings).port, client_listener(HOST, settings).port) == (2, 3)

@@ -133,3 +133,22 @@ def test_an_empty_machine_that_gets_a_known_id_has_a_warning(node_id, voters, ma
 def test_a_controller_that_changes_its_address_has_a_warning(before, warns):
     node = SimpleNamespace(host=HOST, machine=MachineSurvey(settings=before), settings=CONTROLLER)
     assert len(list(moved_controller_warnings([node], [HOST]))) == warns
+
+
+@pytest.mark.parametrize(
+    ("known", "machine"),
+    [
+        (Registrations({}, None), MachineSurvey(settings=BROKER)),
+        (Registrations({}, None), MachineSurvey(settings=CONTROLLER, directory_id="own")),
+        (Registrations({}, quorum(replica("other"))), MachineSurvey(settings=CONTROLLER)),
+        (Registrations({}, quorum(replica(""))), MachineSurvey(settings=CONTROLLER, directory_id="own")),
+    ],
+)
+def test_no_other_machine_is_blamed_without_an_address_or_a_directory_to_compare(known, machine):
+    assert known.other_machine(HOST, machine, is_restarted=True) is None
+
+
+@pytest.mark.parametrize(("seen", "count"), [(quorum(), 1), (None, 0)])
+def test_a_moved_voter_is_named_without_the_topics_but_not_without_the_quorum(seen, count):
+    node = SimpleNamespace(host=HOST, machine=MachineSurvey(), settings=CONTROLLER)
+    assert len(list(moved_id_warnings([node], Membership({1: "old:9093"}, quorum=seen), lambda: None))) == count

@@ -9,7 +9,9 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
 from logctl.admin.remote import stopping
 from logctl.client.deadline import Deadline
-from logctl.common.errors import Declined
+from logctl.common.errors import Declined, OperationFailed
+
+STOP = {"node": "a", "node_id": 2, "blocking": False}
 
 
 class Machine:
@@ -64,3 +66,23 @@ def test_a_node_that_is_down_needs_no_check(machine):
     machine.is_running = machine.is_safe = False
     stop(blocking=False)
     assert machine.calls == [("stop", "a")]
+
+
+def test_a_dry_run_stops_nothing(machine):
+    stopping.stop_unit(Session(SimpleNamespace(cluster_id="c"), Deadline(30), 30, {}), STOP, True)
+    assert machine.calls == []
+
+
+def test_a_process_that_outlives_the_stop_is_a_failure(machine, monkeypatch):
+    monkeypatch.setattr(stopping, "service_run", lambda *_: "7-run")
+    with pytest.raises(OperationFailed):
+        stop(blocking=False)
+
+
+@pytest.mark.parametrize(("expected", "checked"), [(None, "c"), ("of the context", "of the context")])
+def test_the_machine_must_belong_to_the_expected_cluster(machine, monkeypatch, expected, checked):
+    ids = []
+    monkeypatch.setattr(stopping, "verify_identity", lambda nodes, host, pid, cluster_id: ids.append(cluster_id))
+    session = Session(SimpleNamespace(cluster_id="c"), Deadline(30), 30, {})
+    stopping.stop_unit(session._replace(expected_cluster_id=expected), STOP, False)
+    assert ids == [checked]

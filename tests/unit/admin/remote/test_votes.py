@@ -69,3 +69,23 @@ def test_a_node_that_does_not_follow_the_quorum_keeps_its_former_vote(monkeypatc
     with pytest.raises(OperationFailed, match="does not follow the quorum"):
         votes.add_vote(offline_session().until(Deadline(0.01)), {"node": "k3", "listeners": []}, False)
     assert removed == []
+
+
+def test_a_node_that_follows_the_quorum_exchanges_its_former_vote(monkeypatch):
+    seen = SimpleNamespace(voters=[SimpleNamespace(node_id=3, directory_id="old")])
+
+    def add_voter(session, voter, dry):
+        seen.voters.append(SimpleNamespace(**voter))
+        return {}
+
+    identity = {"node_id": 3, "directory_id": "new", "listeners": []}
+    fix_results(monkeypatch, votes, _identity=identity, describe_quorum=seen, _is_observer=True)
+    fix_results(monkeypatch, votes.Backoff, pause=None)
+    monkeypatch.setattr(votes, "remove_voter", lambda *_: seen.voters.clear() or {})
+    monkeypatch.setattr(votes, "add_voter", add_voter)
+    votes.add_vote(offline_session(), {"node": "k3", "listeners": []}, False)
+    assert [voter.directory_id for voter in seen.voters] == ["new"]
+
+
+def test_the_only_voter_gets_no_successor():
+    assert successor(quorum({4, 5}) | {"voters": {"1": None}}, 1, brokers("abcab")) is None
