@@ -1,6 +1,7 @@
 """An erasure succeeds only if every replica was read to its end without a value of the key."""
 
 import json
+from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
@@ -151,3 +152,78 @@ def test_mirrors_that_cannot_be_checked_give_a_warning_before_the_tombstone(monk
     session = Mock()
     EraseKey("t", KEY, "text").resolve(session)
     assert "no answer" in session.front_end.warn.call_args.args[0]
+
+
+def proved(monkeypatch, found):
+    """Return the outcomes of the last step."""
+    fix_results(monkeypatch, erasure, search_replicas=KeySearchResult(found, {}), settings_of={}, remaining_traces=[])
+    with pytest.raises(StopIteration) as end:
+        next(erasure.prove_erasure(offline_session(), {"topic": "t", "key": KEY, "key_format": "text"}, False))
+    return list(end.value.value.values())
+
+
+def test_the_last_step_succeeds_if_no_replica_has_a_value(monkeypatch):
+    assert proved(monkeypatch, {LEADER: ERASED, FOLLOWER: KeyRecords()}) == [None]
+
+
+def test_a_dry_run_searches_no_replica():
+    assert erasure.prove_erasure(None, {"topic": "t", "key": KEY, "key_format": "text"}, True) == {}
+
+
+@pytest.mark.parametrize(("records", "blames_producers"), [(VALUE, True), (COVERED, False)])
+def test_only_a_value_after_the_tombstone_is_blamed_on_producers(records, blames_producers):
+    [fault] = erasure.unerased(KeySearchResult({LEADER: records}, {}))
+    assert ("stop the producers" in fault.sentence) == blames_producers
+
+
+def test_the_report_names_no_tombstone_if_no_replica_has_one():
+    traces = broker_traces("t", {}, KeySearchResult({LEADER: KeyRecords()}, {}), 100)
+    assert [trace.kind for trace in traces] == ["files-remain"]
+
+
+@pytest.mark.parametrize(("retention_ms", "end"), [(5, "1970"), (2**63 - 1, "unlimited")])
+def test_the_report_has_words_for_a_tombstone_that_stays_for_ever(retention_ms, end):
+    settings = {"delete.retention.ms": str(retention_ms)}
+    assert end in next(broker_traces("t", settings, KeySearchResult({LEADER: ERASED}, {}), 10**9)).message
+
+
+@pytest.mark.parametrize("later", [Mock(is_control=True, producer_id=8), Mock(is_control=False, producer_id=7)])
+def test_only_the_marker_of_its_own_producer_decides_a_tombstone(monkeypatch, later):
+    batch, commit = (Mock(is_control=is_control, producer_id=7) for is_control in (False, True))
+    records = [Mock(key=b"k", value=b"v"), Mock(key=b"k", value=None)]
+    batches = [(batch, records, False), (later, [], False), (commit, [], True)]
+    fix_results(monkeypatch, replica_reader, replica_batches=batches)
+    assert not key_search._search(offline_session(), FOLLOWER, None, bool).uncovered
+
+
+def test_records_with_another_key_or_without_a_key_are_not_found(monkeypatch):
+    records = [Mock(key=key, value=b"v") for key in (b"other", None)]
+    fix_results(monkeypatch, replica_reader, replica_batches=[(Mock(is_control=False), records, False)])
+    assert key_search._search(offline_session(), FOLLOWER, None, lambda key: key.startswith(b"k")) == KeyRecords()
+
+
+def test_a_key_with_broken_json_is_not_taken_for_a_text():
+    with pytest.raises(UsageError):
+        key_search.key_bytes(Secret('{"id": 1'), key_search.SCHEMA)
+
+
+@pytest.mark.parametrize(
+    ("found", "is_refused"),
+    [({LEADER: ERASED, FOLLOWER: VALUE}, True), ({LEADER: ERASED, FOLLOWER: KeyRecords()}, False)],
+)
+def test_a_mirror_refuses_only_an_erasure_that_writes_a_tombstone(monkeypatch, found, is_refused):
+    mirror = Mock(kind="mirror", message="a mirror fills the topic", advice="")
+    search = KeySearchResult(found, {})
+    fix_results(monkeypatch, erase_key, settings_of={}, search_replicas=search, service_findings=[mirror])
+    fix_results(monkeypatch, compaction.CompactNow, resolve=Mock())
+    with pytest.raises(OperationFailed) if is_refused else nullcontext():
+        EraseKey("t", KEY, "text").resolve(None)
+
+
+def test_only_the_partitions_with_a_value_are_compacted(monkeypatch):
+    found = KeySearchResult({LEADER: ERASED, AssignedReplica("t", 1, 1): COVERED}, {})
+    fix_results(monkeypatch, erase_key, settings_of={}, search_replicas=found)
+    requests = []
+    monkeypatch.setattr(compaction.CompactNow, "resolve", lambda request, _: requests.append(request) or Mock())
+    EraseKey("t", KEY, "text").resolve(None)
+    assert requests[-1].partitions == (1,)

@@ -6,14 +6,16 @@ from unittest.mock import Mock
 import pytest
 
 from logctl.admin.changes.cordons import CORDON_SETTING, stopped_cordons, without_cordons
-from logctl.admin.changes.operation import Change, Plan, Step, Undo
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import DISPLACED, Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import remaining
 from logctl.admin.moves import undo_throttle
 from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.facts import room_bytes
 from logctl.admin.moves.journalled import listed_state
-from logctl.admin.moves.stopped_brokers import stopped_brokers
+from logctl.admin.moves.leftovers import OpenClaim, restoration
+from logctl.admin.moves.owned_throttles import ThrottleClaim
+from logctl.admin.moves.stopped_brokers import _NAMED_IN_COMMAND, stopped_brokers
 from logctl.admin.partitions.cordoned import cordoned_brokers
 from logctl.client.admin.configs import Entity
 from logctl.client.admin.log_dirs import BrokerLogDir
@@ -85,3 +87,41 @@ def test_an_interrupted_reassignment_is_listed_as_cancelled_or_undone():
     assert listed_state(fill, [record("failed", wave([1, 4], [1, 2]))]) == "interrupted"
     assert listed_state(fill, [cancel]) == "cancelled"
     assert listed_state(fill, [cancel, record("done", wave([2, 1], [1, 2]))]) == "undone"
+
+
+@pytest.mark.parametrize(
+    ("places", "arguments"),
+    [
+        ([("-a", 0), ("b", 0)], "-- -a:0 b:0"),
+        ([("a", number) for number in range(_NAMED_IN_COMMAND + 1)], "a"),
+    ],
+)
+def test_the_advised_cancellation_is_a_short_and_valid_command(places, arguments):
+    moves = [ReplicaMove(place, (0,), (4,), 0) for place in places]
+    assert stopped_brokers(moves, [0]).advice.endswith(f"`logctl reassign cancel {arguments}`")
+
+
+def test_a_move_that_can_go_on_is_not_advised_for_cancellation():
+    moves = [ReplicaMove(("a", 0), (0, 3), (0, 4), 0), ReplicaMove(("b", 0), (0,), (1,), 0)]
+    found = stopped_brokers(moves, [0, 1])
+    assert (found.brokers, found.advice.endswith(" a:0`")) == ((4,), True)
+
+
+def test_a_reassignment_is_undone_only_when_all_its_begun_partitions_are_back():
+    def record(state, begun, *steps):
+        return SimpleNamespace(state=state, steps=begun, plan=lambda: Plan("", steps=steps))
+
+    back = Undo("replicas.move", "back", {"partitions": [["b", 0, [1]]]})
+    steps = wave([1, 2], [1, 4]), Step("replicas.move", "move", {"partitions": [["b", 0, [4]]]}, undo=back)
+    later = [record("done", [0], wave([1, 4], [1, 2]))]
+    assert listed_state(record("interrupted", [0], *steps), later) == "undone"
+    assert listed_state(record("interrupted", [0, 1], *steps), later) == "interrupted"
+
+
+@pytest.mark.parametrize(
+    ("foreign", "earlier_rate", "risk"),
+    [("a plan", "1", Risk.DISRUPTIVE), ("a plan", None, Risk.SAFE), (None, "1", Risk.SAFE)],
+)
+def test_only_a_rate_from_another_machines_plan_makes_the_removal_of_throttles_risky(foreign, earlier_rate, risk):
+    claim = ThrottleClaim(1000, {}, {"1": {"leader.replication.throttled.rate": earlier_rate}}, {}, plan_id="p")
+    assert [step.risk for step in restoration([OpenClaim(claim, False, False, (), foreign)]).steps] == [risk]
