@@ -208,3 +208,29 @@ def test_a_directory_that_returns_is_reopened(disk):
     disk.rename("/data/away", "/data/node-1")
     pass_seconds(node, 2)
     assert node.reopenings_asked == 1
+
+
+def test_the_watch_asks_for_its_next_turn_in_every_state(disk):
+    node = started(disk, **{"log.dir.failure.timeout.ms": "1100"})
+    watch, probes = node.broker.directory_watch, []
+    watch.run = probes.append
+    node.pass_time(500)
+    assert watch.next_deadline_ms() == node.now_ms + 500
+    log = node.broker.replicas.get("orders", 0).log
+    node.broker.log_dir_failed(log, DiskFault("Flushing", f"{log.path}/{0:020d}.log", errno.EIO))
+    assert watch.next_deadline_ms() == 0
+    turns_ms, begun_ms = [], node.now_ms
+    watch.tick(begun_ms)
+    while (due_ms := watch.next_deadline_ms()) is not None and len(turns_ms) < 9:
+        turns_ms.append(due_ms - begun_ms)
+        watch.tick(due_ms)
+    assert (turns_ms, len(probes), len(node.fatal_reasons)) == ([500, 1000, 1100], 1, 1)
+
+
+@pytest.mark.parametrize("lost", ["a", "m"])
+def test_an_idle_node_closes_only_the_directory_that_was_unmounted(disk, lost):
+    node = started(disk, **{"log.dirs": "/data/a,/data/b", "metadata.log.dir": "/data/m"})
+    disk.rename(f"/data/{lost}/meta.properties", "/data/away")
+    node.pass_time(500)
+    assert [one.path for one in node.broker.directory_watch.directories if one.failed] == [f"/data/{lost}"]
+    assert (node.broker.metadata.log.failed is not None) == (lost == "m")
