@@ -11,6 +11,7 @@ from kafka.partitioner import murmur2
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.copying import chunks
 from logctl.admin.copying.chunks import ChunkMaker
+from logctl.admin.copying.origins import origin_headers
 from logctl.admin.records.reading import RecordReading
 from logctl.admin.records.selection import RecordSelection
 from logctl.client.consuming.span_reader import Portion
@@ -144,3 +145,22 @@ def test_a_first_record_that_is_too_large_stops_a_copy_by_key_at_once():
         chunks_of(copy_to(3), [build_batch([NewRecord(b"k", bytes(500))], base_offset=7)], 7, 8, 999, limit=99)
     )
     assert (chunk.batches, chunk.until, chunk.refused.offset) == ((), 7, 7)
+
+
+OLD, NEW = ("old", b"1"), ("new", b"2")
+
+
+@pytest.mark.parametrize(
+    ("changes", "headers"),
+    [
+        ({"header_changes": {"drop": ["logctl.*"], "set": []}}, (OLD,)),
+        ({"restores": True}, (OLD,)),
+        ({"restores": True, "header_changes": {"drop": [], "set": ["new=2"]}}, (OLD, NEW)),
+        ({"origin_headers": True}, None),
+    ],
+)
+def test_a_copy_changes_the_headers_and_keeps_a_null_key(changes, headers):
+    record = NewRecord(None, b"v", (OLD, ("logctl.origin.topic", b"t")), 5)
+    [stored] = read_records(memoryview(batch := build_batch([record])))
+    [(_, written)] = next(chunks_of(copy_to(None) | changes, [batch], 0, 1, 999)).batches
+    assert records_of(written) == [stored._replace(headers=headers or stored.headers + origin_headers(SOURCE, stored))]

@@ -8,7 +8,7 @@ from support.fakes.fixed_results import commands_in, fix_results, offline_sessio
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.copying import selection as selections
-from logctl.admin.copying.origins import MissingParts, origin_of
+from logctl.admin.copying.origins import MissingParts, origin_of, original_of
 from logctl.admin.records.reading import RecordReading
 from logctl.admin.records.selection import RecordSelection
 from logctl.client.consuming.consumer import ConsumeOptions
@@ -80,3 +80,17 @@ def test_a_share_groups_letter_offers_its_original_only_with_partition_and_offse
     missing.add(letter("__dlq.errors.", topic=b"t", **fields))
     [warning] = missing.warnings(["t"], lambda origin, offset: f"logctl {origin.topic} {origin.partition} {offset}")
     assert commands_in(warning) == commands
+
+
+@pytest.mark.parametrize(("prefix", "key"), [("__dlq.errors.", b"k"), ("__connect.errors.", None)])
+def test_a_tombstone_can_go_back_unless_a_share_group_has_stored_nothing(prefix, key):
+    assert origin_of(letter(prefix, topic=b"t")._replace(key=key, value=None)) == ("t", -1)
+
+
+@pytest.mark.parametrize("fields", [{"topic": b"t", "offset": b"7"}, {"topic": b"a b"}])
+def test_an_original_needs_a_valid_topic_a_partition_and_an_offset(fields):
+    assert original_of(letter("__connect.errors.", **fields)) is None
+
+
+def test_digits_are_text_also_in_a_header_of_the_size_of_a_binary_number():
+    assert origin_of(letter("kafka_dlt-original-", topic=b"t", partition=b"1000")) == ("t", 1000)

@@ -73,3 +73,38 @@ def test_a_correction_behind_later_records_of_its_key_is_named(letters, overtake
         headers = origin_headers(("pay", 2), ORIGINAL._replace(offset=int(original)))
         found.add(0, Record(offset, 1000, key or None, value, headers), is_selected=True, was_sent=False)
     assert [letter.offset for letter in found.overtaken_corrections()] == overtaken
+
+
+def letters_of(text):
+    """Each word is VALUE@OFFSET of a dead letter, after '+' if the copy selects it, or '<' if it has gone back."""
+    found = SupersededLetters()
+    for offset, word in enumerate(text.split()):
+        value, original = word.lstrip("+<").split("@")
+        headers = origin_headers(("pay", 2), ORIGINAL._replace(offset=int(original)))
+        record = Record(offset, 1000, b"k", value.encode(), headers)
+        found.add(0, record, is_selected=word[0] == "+", was_sent=word[0] == "<")
+    return found
+
+
+@pytest.mark.parametrize(
+    ("text", "late"),
+    [
+        ("<bad@0 +good@0", [1]),
+        ("bad@0 +good@0", []),
+        ("<bad@0 good@0", []),
+        ("<bad@0 +bad@0", []),
+        ("<bad@0 +good@0 bad@1", []),
+    ],
+)
+def test_a_correction_is_late_if_its_dead_letter_went_back_and_has_not_failed_again(text, late):
+    assert [letter.offset for letter in letters_of(text).late_corrections()] == late
+
+
+@pytest.mark.parametrize(("text", "count"), [("+bad@0", 0), ("bad@0 +bad@1", 2), ("bad@0 bad@1", 0)])
+def test_producers_are_needed_only_for_equal_originals_that_the_copy_would_send(text, count):
+    assert len(letters_of(text).equal_originals()) == count
+
+
+def test_letters_outside_the_copy_are_neither_left_out_nor_overtake_a_correction():
+    letters = letters_of("bad@0 other@1 +good@0")
+    assert letters.selected() == letters.overtaken_corrections() == []
