@@ -193,3 +193,19 @@ def test_a_key_that_the_target_has_in_another_partition_warns_without_any_hash()
     source, target = KeyLayout({(b"a", 0)}, 2), KeyLayout({(b"a", 1)}, 2)
     assert placement_doubt("t", Placement("murmur2", True), NO_CHOICE, target, source, "")
     assert not placement_doubt("t", Placement("murmur2", True), NO_CHOICE, source, source, "")
+
+
+@pytest.mark.parametrize(("returned", "has_grown"), [(keys("murmur2", 3, 200), True), (BY_HAND, False)])
+def test_added_partitions_are_blamed_only_if_the_letters_fit_a_lower_count(returned, has_grown):
+    assert ("partitions were added" in returned_keys_doubt("t", returned, MURMUR, "murmur2")) is has_grown
+
+
+def test_a_letter_whose_key_lies_in_another_partition_warns_without_an_evident_hash():
+    target = KeyLayout(BY_HAND, 4)
+    misplaced = {(key, (number + 1) % 4) for key, number in BY_HAND}
+    assert returned_keys_doubt("t", misplaced, target, "murmur2")
+    assert not returned_keys_doubt("t", BY_HAND, target, "murmur2")
+
+
+def test_an_export_of_a_few_keys_cannot_show_the_partitions_of_its_source():
+    assert placement_doubt("t", Placement("murmur2", True), NO_CHOICE, EMPTY, KeyLayout({(b"a", 3)}, None), "")

@@ -238,3 +238,13 @@ def test_only_plain_text_is_parsed_for_a_schema(item: dict[str, Any]) -> None:
 def test_a_file_that_changes_from_windows_text_to_utf_8_is_refused() -> None:
     with pytest.raises(UsageError, match="line 3"):
         load(b"name\n" + "Zoë\n".encode("cp1252") + "Zoë\n".encode())
+
+
+def test_each_header_of_an_edited_cell_begins_at_a_name_and_an_equals_sign() -> None:
+    [row] = load(_NEW + b't,0,0,,k,v,"a=1,2,b=3",\n')
+    assert row.record.headers == (("a", b"1,2"), ("b", b"3"))
+
+
+@pytest.mark.parametrize("value", [text.Undecodable.of(b"plain", "no"), text.Undecodable.of(b"\0\xff", "no")])
+def test_an_undecodable_value_is_loaded_as_it_was_stored(value: bytes) -> None:
+    assert load(exported(record(None, value)))[0].record.value == value

@@ -208,3 +208,44 @@ def test_a_registry_that_does_not_answer_is_an_error(text, monkeypatch):
 )
 def test_a_hint_gives_the_search_that_was_probably_meant(text, meant):
     assert parse_search(text).hint.endswith(meant)
+
+
+@pytest.mark.parametrize(
+    ("text", "meant"),
+    [
+        ("!$.a=1", "not $.a=1"),
+        ("!re:a+", "not re:a+"),
+        ("(not late or $.a=1)", "not 'late' or $.a=1"),
+        ("late or $.a=1", "'late' or $.a=1"),
+        ("$.a= or $.b=1", "$.a='' or $.b=1"),
+        ("$.a= $.b=1", "$.a='' and $.b=1"),
+        ("value= late", "value='' and 'late'"),
+        ("$.a=1 and key = k", "$.a=1 and key=k"),
+        ("$.a=1 key = k", "$.a=1 and key=k"),
+        ("late $.a = 1", "'late' and $.a=1"),
+        ("late key=k", "'late' and key=k"),
+        ("$.a = 'x' late", "$.a=x and 'late'"),
+        ("$.a = 1 late", "$.a=1 and 'late'"),
+        ("$.a=x like", "$.a=x and 'like'"),
+        ("$.a late", "$.a and 'late'"),
+        ('$.a~"x', "$.a~'\"x'"),
+        ("$.a > now", "$.a > 2026-01-31T12:00Z"),
+        ("$.a > 2h ago", "$.a > 2026-01-31T10:00Z"),
+        ("$.a >= 2026-01-31", "$.a >= 2026-01-31T00:00Z"),
+        ("a cut tex…", "a cut tex"),
+    ],
+)
+def test_two_spellings_of_a_search_are_read_alike(text, meant):
+    first, second = (parse_search(one, PayloadDecoder(), now_ms=NOON_MS).description for one in (text, meant))
+    assert first == second
+
+
+@pytest.mark.parametrize("text", ["$.a>", "$.a==", "$.a~", "timestamp = 2026-01-31"])
+def test_a_comparison_that_could_only_mislead_is_refused(text):
+    with pytest.raises(UsageError):
+        parse_search(text, PayloadDecoder())
+
+
+def test_a_full_time_is_not_its_whole_day():
+    search = parse_search("$.at=2026-01-31T12:00Z", PayloadDecoder())
+    assert [search(record({"at": time_ms})) for time_ms in (NOON_MS, NOON_MS + 1)] == [True, False]
