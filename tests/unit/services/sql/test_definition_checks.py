@@ -7,7 +7,7 @@ from support.fakes.fixed_results import Raised, commands_in, fix_results, fixed_
 from support.fakes.sql_queries import definitions_of, query
 
 from logctl.admin.changes.operation import Plan
-from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed, StalePlan
 from logctl.services.sql.admin.definitions import create, new_queries, schema_checks
 from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
@@ -44,6 +44,27 @@ def test_an_input_loses_no_column_under_a_star_or_in_a_format_without_names():
     assert not serves_input(old._replace(columns=(KEY, AMOUNT)), old, reader(old, "K, AMOUNT"))
 
 
+@pytest.mark.parametrize("shape", ["{}[]", "MAP(VARCHAR, {})"])
+def test_the_elements_of_an_array_or_a_map_may_lose_an_unread_field(shape):
+    old, new = (
+        SALES._replace(columns=(KEY, AMOUNT, SHOP._replace(type=shape.format(element))))
+        for element in (SHOP.type, 'STRUCT("CITY" VARCHAR)')
+    )
+    assert serves_input(new, old, reader(old, "K, AMOUNT"))
+
+
+@pytest.mark.parametrize("columns", [(AMOUNT, SHOP), (KEY, AMOUNT, SHOP._replace(type="VARCHAR"))])
+def test_an_input_keeps_its_key_and_the_types_of_its_unread_columns(columns):
+    assert not serves_input(SALES._replace(columns=columns), SALES, reader(SALES, "K, AMOUNT"))
+
+
+def test_a_query_is_refused_if_its_input_was_replaced_after_the_plan():
+    definitions = definitions_of()
+    definitions.relations.update(SALES=SALES._replace(topic="other"), BILLED=BILLED)
+    with pytest.raises(StalePlan):
+        apply_edit(definitions, DefinitionEdit(new_queries=(reader(SALES),)))
+
+
 def test_a_result_loses_no_column_while_its_query_runs():
     def replace(old, columns):
         edit = DefinitionEdit((old._replace(columns=columns),), replaced_relations=(old,))
@@ -62,6 +83,9 @@ def test_a_result_loses_no_column_while_its_query_runs():
         pytest.param(query("sales", "out"), "out", [], False, id="no input"),
         pytest.param(query("sales", "out", start_offsets={"sales": (5,)}), "sales out", [], False, id="from the end"),
         pytest.param(query("sales", "OUT"), "sales OUT", [], False, id="a table overwrites its rows"),
+        pytest.param(query("sales SHOPS", "out"), "SHOPS out", [], False, id="only a joined table has rows"),
+        pytest.param(query("sales more", "out"), "more out", [], True, id="one of two streams"),
+        pytest.param(query("mid", "out"), "out", [query("sales", "mid")], False, id="no input in the script"),
         pytest.param(query("mid", "out"), "sales out", [query("sales", "mid")], True, id="input from the same script"),
     ],
 )

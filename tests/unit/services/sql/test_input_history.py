@@ -23,3 +23,18 @@ QUERY = QueryDefinition("CTAS_TOTALS", "", (SALES,), TOTALS, {"sales": (0,)}, {"
 )
 def test_a_table_is_warned_of_input_that_may_have_expired(history, may_lose):
     assert len(list(result_changes(QUERY, {"sales": history}, QUERY))) == may_lose
+
+
+@pytest.mark.parametrize(
+    ("sink", "history", "earlier", "count"),
+    [
+        pytest.param(TOTALS, InputHistory("delete", (0,), "copy"), None, 0, id="no earlier results"),
+        pytest.param(TOTALS, InputHistory("delete", (0,)), QUERY, 0, id="an unknown id"),
+        pytest.param(SALES, InputHistory("delete", (0,), "copy"), QUERY, 0, id="a stream"),
+        pytest.param(TOTALS, InputHistory("delete", (2,), "copy"), QUERY, 1, id="a known loss is named once"),
+        pytest.param(TOTALS, InputHistory("compact", (0,), "copy"), QUERY, 1, id="compaction alone"),
+        pytest.param(TOTALS, InputHistory("compact", (2,), "original"), QUERY, 2, id="compaction and a trim"),
+    ],
+)
+def test_each_way_to_lose_input_is_named_only_where_it_applies(sink, history, earlier, count):
+    assert len(list(result_changes(QUERY._replace(sink=sink), {"sales": history}, earlier))) == count

@@ -32,6 +32,8 @@ ALL_TOPICS = {DEFINITIONS_TOPIC, "sales", "billed", "TOTALS", "pairs"}
         (TOTALS, True, False, "earliest"),
         (COPY, True, False, "committed"),
         (COPY, False, False, "latest"),
+        (PAIRS, True, False, "state"),
+        (PAIRS._replace(engine="flink"), True, False, "latest"),
         (COPY._replace(engine="flink"), True, False, "latest"),
     ],
 )
@@ -93,7 +95,18 @@ def test_writers_come_before_their_readers():
 def preview(monkeypatch):
     """Returns the consequences by kind. The target's topics have other ids than the source's."""
 
-    def consequences(queries, *, own=(), copied=ALL_TOPICS, mirror=MIRROR, is_lost=False, has_state=False, offset=0):
+    def consequences(
+        queries,
+        *,
+        own=(),
+        copied=ALL_TOPICS,
+        mirror=MIRROR,
+        is_lost=False,
+        has_state=False,
+        offset=0,
+        copies=None,
+        histories=None,
+    ):
         session = fixed_session(*(listed_topic(name, 2) for name in ALL_TOPICS))
         on_target = definitions_of(*own, *(queries if DEFINITIONS_TOPIC in copied else ()))
         monkeypatch.setattr(
@@ -104,9 +117,13 @@ def preview(monkeypatch):
         positions = {entry.id: [SimpleNamespace(topic="sales", partition=0, offset=offset)] for entry in own}
         fix_results(monkeypatch, failover_effects, failovers_in=[(None if is_lost else object(), mirror, copied)])
         fix_results(
-            monkeypatch, failover_effects, has_saved_state=has_state, input_histories={}, query_positions=positions
+            monkeypatch,
+            failover_effects,
+            has_saved_state=has_state,
+            input_histories=histories or {},
+            query_positions=positions,
         )
-        fix_results(monkeypatch, failover_effects, local_copies=[mirror_of(" ".join(copied))])
+        fix_results(monkeypatch, failover_effects, local_copies=copies or [mirror_of(" ".join(copied))])
         fix_results(monkeypatch, mirror_advice, input_histories={})
         return {entry.kind: entry for entry in failover_effects.failover_consequences(Plan(""), session)}
 
@@ -127,6 +144,13 @@ def test_carried_queries_get_their_restarts_and_the_cost_of_a_missing_state(prev
 def test_a_join_of_streams_without_offsets_leaves_its_state_behind(preview):
     found = preview([PAIRS], mirror=MIRROR._replace(excluded_groups=("*",)))
     assert named(found)["sql-join-state-left"] == [PAIRS.id]
+    assert "sql-tables-recomputed" not in found
+
+
+@pytest.mark.parametrize(("first", "saves"), [(0, False), (3, True)])
+def test_a_table_that_would_lose_rows_is_to_be_saved_before_its_restart(preview, first, saves):
+    found = preview([TOTALS], histories={"sales": InputHistory("delete", (first,), id_text(1))})
+    assert bool(commands_in(found["sql-tables-recomputed"].advice)) == saves
 
 
 def test_a_saved_state_is_kept_only_with_the_groups_offsets(preview):
@@ -158,6 +182,36 @@ def test_a_query_of_the_target_must_skip_input_whose_results_were_copied(preview
     assert all(restarts_in(entry.advice) == [("OWN", "latest")] for entry in found.values())
 
 
+@pytest.mark.parametrize(("name", "start"), [("dr", "earliest"), ("another", "state")])
+def test_a_table_is_computed_again_if_this_mirror_has_kept_records_of_its_input(preview, name, start):
+    copy = mirror_of("sales").topics["sales"]._replace(kept_records=3)
+    found = preview([TOTALS], has_state=True, copies=[mirror_of("")._replace(mirror=name, topics={"sales": copy})])
+    assert restarts_in(found["sql-restart-needed"].advice) == [(TOTALS.id, start)]
+
+
+def test_only_the_query_with_an_uncopied_input_is_named_as_lacking_it(preview):
+    found = named(preview([COPY, query("sales other", "pairs")]))
+    assert found["sql-topics-left-out"] == ["Q_pairs"]
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_a_query_that_already_runs_on_the_target_needs_no_restart(preview, is_lost):
+    own = COPY._replace(topic_ids={"sales": id_text(2)})
+    assert preview([own], own=[own], offset=10, is_lost=is_lost) == {}
+
+
+def test_a_query_with_one_foreign_input_does_not_belong_to_the_target(preview):
+    mixed = PAIRS._replace(topic_ids={"sales": id_text(2), "billed": id_text(1)})
+    assert named(preview([mixed])) == {"sql-restart-needed": [PAIRS.id]}
+
+
+def test_each_query_of_the_target_is_judged_by_this_mirror_alone(preview):
+    own = [COPY._replace(id=f"OWN{ms}", topic_ids={"sales": id_text(2)}, created_ms=ms) for ms in (5, 9)]
+    site = {"own": own, "copied": {"sales", "billed"}}
+    assert named(preview([], **site)) == {"sql-results-copied": ["OWN9"]}  # the last of both warnings
+    assert preview([], copies=[mirror_of("sales billed")._replace(mirror="another")], **site) == {}
+
+
 # -- the state of a query on a mirror's target -------------------------------------------------------------------------
 
 COMPETITOR = mirror_of("sales billed", source_id=3)
@@ -174,6 +228,9 @@ COMPETITOR = mirror_of("sales billed", source_id=3)
         pytest.param("running", None, 2, [mirror_of("sales")], None, [], id="running"),
         pytest.param("waiting", waiting_problem(COPY, COMPETITOR), 1, [COMPETITOR], "dr", [], id="results are copied"),
         pytest.param("unassigned", None, 1, [COMPETITOR], "dr", [], id="without a service"),
+        pytest.param(
+            "unassigned", None, 1, [mirror_of("sales billed", 9, source_id=3)], None, [], id="an ended mirror"
+        ),
         pytest.param("failed", "another cause", 1, [COMPETITOR], None, [], id="another failure is not excused"),
         pytest.param("failed", None, 2, Raised(OperationFailed("unreadable")), None, [], id="unreadable mirrors"),
     ],
@@ -188,6 +245,15 @@ def test_only_a_query_that_a_mirror_holds_up_awaits_the_failover(
         before | reads._mirror_conditions(fixed_session(listed_topic("sales", topic_id)), [COPY], before)
     ).values()
     assert (after.awaited_mirror, [start for _, start in restarts_in(after.advice or "")]) == (awaited, restarts)
+
+
+def test_the_remedy_after_a_loss_covers_the_queries_of_that_source_alone(monkeypatch):
+    queries = query("sales local", "pairs"), query("moved", "billed"), query("local", "own")
+    mirrors = [mirror_of("sales", 9, True), mirror_of("moved", 9)._replace(mirror="another")]
+    fix_results(monkeypatch, mirror_advice, local_copies=mirrors, read_definitions=definitions_of(*queries))
+    fix_results(monkeypatch, mirror_advice, input_histories={})
+    advice = mirror_advice.MirroredQueries(fixed_session(), queries).copied(queries[0]).advice
+    assert {name for name, _ in restarts_in(advice)} == {"Q_pairs"}
 
 
 def test_health_only_notes_a_query_that_awaits_a_failover():
@@ -243,3 +309,17 @@ def test_a_join_keeps_the_deleted_rows_of_one_of_its_inputs(monkeypatch):
     fix_results(monkeypatch, repeated_input, read_definitions=definitions_of(query("SHOPS TOWNS", "NAMES")))
     [found] = repeated_input.repeat_consequences(plan_with(name="in", topics=["SHOPS"]), fixed_session())
     assert (found.kind, found.fields["topics"]) == ("sql-deleted-rows-stay", ["SHOPS"])
+
+
+def test_deleted_rows_concern_only_tables_and_the_topics_that_they_read(monkeypatch):
+    queries = query("SHOPS", "NAMES"), query("TOWNS", "PLACES"), query("sales SHOPS", "billed")
+    fix_results(monkeypatch, repeated_input, read_definitions=definitions_of(*queries))
+    plan = plan_with(name="in", topics=["SHOPS", "TOWNS", "unread"])
+    [found] = repeated_input.repeat_consequences(plan, fixed_session())
+    assert (found.fields["queries"], found.fields["topics"]) == (["Q_NAMES", "Q_PLACES"], ["SHOPS", "TOWNS"])
+
+
+def test_a_table_that_counts_a_repeated_stream_gets_one_warning(monkeypatch):
+    fix_results(monkeypatch, repeated_input, read_definitions=definitions_of(TOTALS))
+    found = repeated_input.repeat_consequences(plan_with(name="in", topics=["sales"]), fixed_session())
+    assert [entry.kind for entry in found] == ["sql-input-repeated"]

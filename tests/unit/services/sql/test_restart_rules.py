@@ -4,7 +4,7 @@ from functools import reduce
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_results import fix_results, fixed_session, id_text, listed_topic
+from support.fakes.fixed_results import commands_in, fix_results, fixed_session, id_text, listed_topic, setting
 from support.fakes.sql_queries import definitions_of, mirror_of, query
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
 from support.generators.sql_oracle import OracleEvent
@@ -14,14 +14,20 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import Range
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.services.sql.admin.definitions import control, new_queries, state_transfer, store
-from logctl.services.sql.admin.queries import mirror_advice
+from logctl.services.sql.admin.queries import mirror_advice, positions
 from logctl.services.sql.model.continuous.changelog import ChangelogSpan
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, InheritedState, query_document, query_from
+from logctl.services.sql.model.definitions import (
+    DEFINITIONS_TOPIC,
+    InheritedState,
+    ReplayedState,
+    query_document,
+    query_from,
+)
 from logctl.services.sql.model.input_history import InputHistory
 from logctl.services.sql.model.saved_state import digest_seed, next_digest
 from logctl.services.sql.model.status import INHERITS_STATE, QueryStatus, status_record
-from logctl.services.sql.server import supervisor
+from logctl.services.sql.server import changelog_topic, query_run, supervisor
 from logctl.services.sql.server.changelog_topic import ChangelogTopic
 from logctl.services.sql.server.checkpoint import QueryCheckpoint
 from logctl.services.sql.server.problems import StateLost
@@ -37,7 +43,17 @@ MOVED = {entry.group_id: {("sales", 0): 7} for entry in (COPY, TOTALS)}
 def restart(monkeypatch):
     """Plans a restart on topics with the offsets 2 to 10. `replaced`: the topics that have another id now."""
 
-    def planned(old, start, *, committed=7, replaced=(), mirrors=(), checkpoint=CHECKPOINT, is_service_old=False):
+    def planned(
+        old,
+        start,
+        *,
+        committed=7,
+        replaced=(),
+        mirrors=(),
+        checkpoint=CHECKPOINT,
+        is_service_old=False,
+        changelog_on=("here",),
+    ):
         topics = {name: listed_topic(name, 2 if name in replaced else 1) for _, name in old.topic_rights}
         offsets = {} if committed is None else {(name, 0): committed for name in old.input_topics}
         monkeypatch.setattr(new_queries, "existing_topic", lambda _, name: topics[name])
@@ -52,7 +68,8 @@ def restart(monkeypatch):
         fix_results(monkeypatch, control, input_histories={"sales": InputHistory("delete", (2,), id_text(1))})
         fix_results(monkeypatch, mirror_advice, local_copies=list(mirrors), read_definitions=definitions_of(old))
         fix_results(monkeypatch, mirror_advice, has_saved_state=True, input_histories={})
-        fix_results(monkeypatch, state_transfer, _has_topic=True)
+        fix_results(monkeypatch, state_transfer, _source=SimpleNamespace(cluster_id="source"))
+        monkeypatch.setattr(state_transfer, "_has_topic", lambda cluster, *_: cluster.cluster_id in changelog_on)
         plan = control.RestartQuery(old.id, start).resolve(fixed_session(*topics.values())).planned
         return plan, query_from(plan.steps[-1].arguments["new_queries"][0])
 
@@ -131,6 +148,104 @@ def test_a_flink_job_has_no_state_to_restart_from(restart):
 def test_a_restart_from_the_beginning_warns_of_expired_input(restart):
     assert "use --from committed" in restart(COPY, "earliest")[0].warnings[-1]
     assert len(restart(COPY._replace(start_offsets={"sales": (2,)}), "earliest")[0].warnings) == 1
+
+
+PAIRS = query("sales billed", "pairs")
+PAIRS_CHECKPOINT = CHECKPOINT.replace("{", '{"watermark_ms": 77, ')
+
+
+def failed_over(*, is_lost=False):
+    groups = {PAIRS.group_id: {("sales", 0): 7, ("billed", 0): 7}}
+    return {"replaced": ["sales", "billed"], "mirrors": [mirror_of("sales billed", 9, is_lost, groups)]}
+
+
+@pytest.mark.parametrize(
+    ("site", "changelog_on", "is_replayed"),
+    [
+        pytest.param({}, ["here"], False, id="on this cluster"),
+        pytest.param({}, ["source"], True, id="without a mirror"),
+        pytest.param(failed_over(), ["source"], False, id="on the mirror's source"),
+        pytest.param(failed_over(), [], True, id="on neither cluster"),
+        pytest.param(failed_over(is_lost=True), ["here"], True, id="source lost"),
+    ],
+)
+def test_a_join_of_streams_reads_its_inputs_again_if_its_changelog_is_out_of_reach(
+    restart, site, changelog_on, is_replayed
+):
+    plan, new = restart(PAIRS, "state", checkpoint=PAIRS_CHECKPOINT, changelog_on=changelog_on, **site)
+    assert (new.replayed, new.inherited is None) == (ReplayedState(77) if is_replayed else None, is_replayed)
+    assert (control.REPLAY_COST in plan.warnings) == is_replayed
+
+
+def test_a_state_is_not_taken_over_while_the_failover_moves_the_groups(restart):
+    switching = mirror_of("sales", 9, False, MOVED)._replace(is_switching=True)
+    with pytest.raises(OperationFailed):
+        restart(TOTALS, "state", replaced=["sales"], mirrors=[switching])
+
+
+@pytest.mark.parametrize(
+    ("old", "start", "effect"),
+    [
+        (COPY, "earliest", "duplicate results"),
+        (TOTALS, "earliest", "keeps its old rows"),
+        (COPY, "committed", "continues at its committed offsets"),
+        (TOTALS, "committed", "without state"),
+        (COPY, "latest", "skips the records"),
+    ],
+)
+def test_a_restart_without_state_names_its_one_cost(restart, old, start, effect):
+    assert [
+        effect in warning for warning in restart(old._replace(start_offsets={"sales": (2,)}), start)[0].warnings
+    ] == [True]
+
+
+def test_restored_offsets_fit_only_if_no_partition_is_beyond_its_end(monkeypatch):
+    fix_results(monkeypatch, new_queries, record_ranges=[(0, 10), (0, 10)])
+    assert not control._has_fitting_offsets(None, listed_topic("sales"), {("sales", 0): 7, ("sales", 1): 11})
+
+
+@pytest.mark.parametrize(
+    ("is_copied", "source_start", "offset", "count"), [(True, 6, 6, 1), (True, 1, 2, 0), (False, 6, 2, 0)]
+)
+def test_a_copied_query_skips_the_results_that_the_source_had_replaced(
+    monkeypatch, is_copied, source_start, offset, count
+):
+    starts = {("billed", 0): source_start, ("sales", 0): 9}
+    fix_results(monkeypatch, control, read_mirror=(None,) * 3, stored_topics={}, last_seen_starts=starts)
+    mirrored = SimpleNamespace(copied=lambda _: SimpleNamespace(mirror=mirror_of("billed")) if is_copied else None)
+    offsets, warnings = control._without_replaced_results(
+        fixed_session(), PAIRS, definitions_of(COPY, PAIRS), {"sales": (2,), "billed": (2,)}, mirrored
+    )
+    assert (offsets, len(warnings)) == ({"sales": (2,), "billed": (offset,)}, count)
+
+
+@pytest.mark.parametrize(
+    ("writer", "count"),
+    [
+        pytest.param({"created_ms": 6}, 0, id="computed again from the beginning"),
+        pytest.param({"created_ms": 5}, 1, id="no later writer"),
+        pytest.param({"created_ms": 6, "start_offsets": {"sales": (0, 1)}}, 1, id="skips records"),
+        pytest.param({"created_ms": 6, "replayed": ReplayedState(None)}, 1, id="a replayed state"),
+        pytest.param({"created_ms": 6, "inherited": InheritedState("OLD", 1, 2, "", 1)}, 1, id="an inherited state"),
+    ],
+)
+def test_a_trimmed_input_has_lost_nothing_if_a_later_query_writes_all_of_it_again(monkeypatch, writer, count):
+    firsts = {"sales": (0, 0), "billed": (8,)}
+    histories = {name: InputHistory("delete", offsets, id_text(1)) for name, offsets in firsts.items()}
+    fix_results(monkeypatch, control, input_histories=histories)
+    reader = query("billed", "TOTALS", created_ms=5)
+    definitions = definitions_of(COPY._replace(**writer), reader, query("sales", "unread", created_ms=6))
+    warnings = control._changed_results(None, reader, definitions)
+    assert ["are overwritten" in warning for warning in warnings] == [True] * count
+
+
+def test_a_stopped_or_deleted_status_shows_no_earlier_service(monkeypatch):
+    def is_earlier(*states):
+        values = (state and status_record(QueryStatus("Q", state, "instance", 0))[1] for state in states)
+        fix_results(monkeypatch, store, committed_records=[SimpleNamespace(value=value) for value in values])
+        return store.has_earlier_reporter(None, Deadline(1), "a later field")
+
+    assert [is_earlier(), is_earlier("stopped"), is_earlier("running", None)] == [False, False, True]
 
 
 def test_the_present_service_reports_that_it_can_inherit_a_state(monkeypatch):
@@ -230,7 +345,13 @@ def test_a_partition_without_a_commit_in_a_restored_topic_is_read_from_its_begin
 
 
 @pytest.mark.parametrize(
-    ("run", "read", "state"), [(HEIR, 0, "inherited"), (HEIR, 1, "rebuilt"), (TOTALS, 0, "rebuilt")]
+    ("run", "read", "state"),
+    [
+        (HEIR, 0, "inherited"),
+        (PAIRS._replace(replayed=ReplayedState(77)), 0, "inherited"),
+        (HEIR, 1, "rebuilt"),
+        (TOTALS, 0, "rebuilt"),
+    ],
 )
 def test_an_heir_that_has_read_nothing_recovers_the_inherited_state(run, read, state):
     store, committed = SimpleNamespace(save=lambda _: None), QueryCheckpoint({}, "sink", "token")
@@ -274,3 +395,69 @@ def test_a_table_is_computed_again_if_its_input_has_kept_records(restart, kept_r
     plan, _ = restart(TOTALS, "state", replaced=["sales"], mirrors=[mirror])
     assert any("will not count" in sentence for sentence in plan.warnings) == bool(kept_records)
     assert f"--from {start}" in mirror_advice.MirroredQueries(fixed_session(), [TOTALS]).copied(TOTALS).advice
+
+
+@pytest.mark.parametrize(
+    ("run", "saved_ms", "source", "watermark_ms"),
+    [
+        (TOTALS, 5, [], None),
+        (HEIR, 5, ["changelog"], 5),
+        (HEIR, query_run.NO_TIME, ["changelog"], None),
+        (PAIRS._replace(replayed=ReplayedState(77)), 5, ["inputs"], 77),
+    ],
+)
+def test_a_new_query_begins_with_the_state_and_the_watermark_of_its_predecessor(
+    monkeypatch, run, saved_ms, source, watermark_ms
+):
+    fix_results(monkeypatch, query_run.EventTime, load=SimpleNamespace(watermark_ms=saved_ms))
+    read = []
+    running = SimpleNamespace(
+        _query=run,
+        _cluster=None,
+        _lifetime=Deadline(60),
+        checkpoint=QueryCheckpoint({}, "sink", "token"),
+        _open_pipeline=lambda _: None,
+        _restore=lambda *_: read.append("changelog"),
+        _replay_inputs=lambda _: read.append("inputs"),
+    )
+    QueryRun._begin_state(running, SimpleNamespace(discard=lambda: None, database=None), lambda *_: None)
+    assert (read, running.checkpoint.watermark_ms) == (source, watermark_ms)
+
+
+@pytest.mark.parametrize(
+    ("retention", "commands"),
+    [("-1", []), ("5000", [f"topic alter {TOTALS.changelog_topic} --config retention.ms=-1"])],
+)
+def test_a_changelog_whose_records_expire_is_a_problem(monkeypatch, retention, commands):
+    settings = [setting("retention.ms", retention), setting("cleanup.policy", "delete")]
+    fix_results(monkeypatch, changelog_topic, describe_settings=settings)
+    topic = ChangelogTopic(None, TOTALS, Deadline(60))
+    topic._check_settings()
+    assert (topic.problem and commands_in(topic.problem.advice)) == (commands or None)
+
+
+@pytest.mark.parametrize(("run", "generation"), [(HEIR, 1), (TOTALS, 0)])
+def test_an_heir_runs_in_the_generation_of_its_state(monkeypatch, run, generation):
+    changes = SimpleNamespace(tables=())
+    monkeypatch.setattr(query_run, "QueryPipeline", lambda *_, **named: SimpleNamespace(state_changes=changes, **named))
+    fix_results(monkeypatch, query_run, ChangelogWriter=None)
+    running = SimpleNamespace(_query=run, _plan=None, _schemas=None, checkpoint=QueryCheckpoint({}, "sink", "token"))
+    QueryRun._open_pipeline(running, SimpleNamespace(database=None))
+    assert running._pipeline.generation == generation
+
+
+@pytest.mark.parametrize(("checkpoint", "has_state"), [(CHECKPOINT, True), ("", False)])
+def test_a_table_has_a_saved_state_only_with_a_checkpoint(monkeypatch, checkpoint, has_state):
+    fix_results(monkeypatch, positions, checkpoint_text=checkpoint)
+    assert positions.has_saved_state(None, TOTALS, None) == has_state
+    assert not positions.has_saved_state(None, TOTALS._replace(engine="flink"), None)
+
+
+def test_a_restart_after_a_lost_source_without_offsets_is_told_to_compute_the_results_again(restart):
+    with pytest.raises(OperationFailed) as raised:
+        restart(COPY, "committed", replaced=["sales"], mirrors=[mirror_of("sales", 9, True)])
+    assert "topic trim billed --to-latest" in commands_in(raised.value.hint)
+
+
+def test_a_running_mirror_of_input_and_results_doubles_nothing_yet(restart):
+    assert len(restart(COPY, "committed", mirrors=[mirror_of("sales billed", source_id=3)])[0].warnings) == 1
