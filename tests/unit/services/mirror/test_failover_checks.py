@@ -5,9 +5,9 @@ from collections import namedtuple
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.fixed_results import commands_in, fix_results, fixed_session
+from support.fakes.fixed_results import commands_in, fix_results, fixed_session, listed_topic
 
-from logctl.admin.changes.consequence import Severity
+from logctl.admin.changes.consequence import Severity, warning
 from logctl.admin.changes.operation import Plan, Step
 from logctl.client.admin.configs import TopicSettings
 from logctl.client.positions import Range
@@ -30,9 +30,12 @@ from logctl.services.mirror.model.account import AccountItem, AccountKind, Accou
 from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorPhase
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.progress import CopyPosition, UnmatchedRecords
+from logctl.services.mirror.model.service_selection import is_local_state, withheld_reason
+from logctl.services.mirror.model.topic_records import StoredTopic
 
 MIRROR = MirrorDefinition("dr", "old:9092", "old", "a", "b")
 PLACE = ("orders", 0)
+HEARTBEATS = AccountItem(AccountKind.TOPIC, "heartbeats", AccountReason.INTERNAL, is_selected=False)
 
 
 @pytest.mark.parametrize(
@@ -82,6 +85,17 @@ def test_leave_still_accepts_heartbeats_but_no_other_internal_topic():
         chosen_items(account, ["topic:__consumer_offsets"])
 
 
+@pytest.mark.parametrize("label", ["topic:_missing", "group:heartbeats", "topic:*logctl*"])
+def test_leave_refuses_a_value_that_names_nothing(label):
+    with pytest.raises(OperationFailed):
+        chosen_items(SourceAccount((HEARTBEATS,) if label.startswith("group") else ()), [label])
+
+
+def test_leave_returns_the_item_that_it_names():
+    orders = AccountItem(AccountKind.TOPIC, "orders", AccountReason.SERVICE_TOPIC)
+    assert chosen_items(SourceAccount((orders, HEARTBEATS)), ["topic:orders"]) == {orders.key}
+
+
 def test_access_that_no_failover_carries_counts_as_left_behind():
     kinds = (AccountKind.ACL, AccountKind.USER, AccountKind.QUOTA, AccountKind.TOPIC)
     reasons = (AccountReason.NOT_REQUESTED, AccountReason.AT_FAILOVER, AccountReason.INTERNAL, None)
@@ -101,6 +115,32 @@ def test_a_missing_schema_is_lag_only_while_the_mirror_will_copy_it(
     assert (
         account_schemas._stays_missing(plan, SimpleNamespace(phase=MirrorPhase(failed_over_ms), instances={})) == stays
     )
+
+
+@pytest.mark.parametrize(
+    ("topic", "is_local"), [("_logctl_sql_status", True), ("connect-configs", False), ("orders", False)]
+)
+def test_state_that_no_other_cluster_can_use_is_not_advised_to_be_copied(topic, is_local):
+    reason = withheld_reason(RecognisedTopic(TopicEvidence.UNREADABLE, customary_format(topic), AccessDenied("no")))
+    assert (is_local_state(topic), "--topic" not in reason) == (is_local, is_local)
+
+
+@pytest.mark.parametrize(
+    ("conflicts", "missing", "is_planned", "is_copied"),
+    [([], [], False, True), (["s"], [], True, False), ([], ["s"], False, False), ([], ["s"], True, True)],
+)
+def test_a_registrys_topic_counts_as_copied_only_if_no_schema_stays_behind(
+    monkeypatch, conflicts, missing, is_planned, is_copied
+):
+    plan = SimpleNamespace(
+        conflicts=conflicts, missing=missing, has_unread_settings=False, settings=[], gaps=[], names={}
+    )
+    copied, session = SourceAccount((HEARTBEATS,)), fixed_session()
+    fix_results(monkeypatch, account_schemas, SchemaCopier=SimpleNamespace(plan=lambda *_, **__: plan))
+    fix_results(monkeypatch, account_schemas, with_copied_registry=copied)
+    control = SimpleNamespace(phase=MirrorPhase(5))
+    account = account_schemas.with_schemas(SourceAccount(()), session, session, MIRROR, control, is_planned=is_planned)
+    assert bool(account.items) == is_copied
 
 
 # -- schema ids --------------------------------------------------------------------------------------------------------
@@ -163,23 +203,25 @@ def test_other_doubts_about_schema_ids_only_warn(schema_warnings, site, count):
 def copy_consequences(monkeypatch):
     """The source's topic starts at the copy's offset 10. `unexpired`: the copy's first offset within the retention."""
 
-    def consequences(settings, first=4, unexpired=4, on_target=None, kept=()):
-        session, source = fixed_session(), object()
+    def consequences(settings, first=4, unexpired=4, on_target=None, kept=(), topic="orders", is_lost=False):
+        session, source, place = fixed_session(), object(), (topic, 0)
         values = {"cleanup.policy": "delete", "retention.ms": "-1"} | settings
 
         def topic_settings(cluster, names, _):
-            return dict.fromkeys(names, TopicSettings(values if cluster is source else on_target or {}, {}))
+            found = values if cluster is source or is_lost else on_target or {}
+            return dict.fromkeys(names, AccessDenied("no") if "denied" in found else TopicSettings(found, {}))
 
         monkeypatch.setattr(copy_effects, "topic_settings", topic_settings)
         fix_results(
             monkeypatch,
             copy_effects,
-            failovers_in=[(source, MIRROR, {"orders"})],
+            failovers_in=[(None if is_lost else source, MIRROR, {topic})],
+            last_seen_starts={place: 8},
             read_control=None,
-            stored_topics={"orders": SimpleNamespace(target_id=b"id")},
-            SourceStarts=SimpleNamespace(read=lambda *_: {PLACE: 10}),
-            read_bounds=({PLACE: Range(first, 20)}, {}),
-            read_positions={PLACE: CopyPosition(b"", b"", 20, 20, target_only=UnmatchedRecords(*kept))},
+            stored_topics={topic: StoredTopic(b"id", {}, source_firsts=(30,))},
+            SourceStarts=SimpleNamespace(read=lambda *_: {place: 10}),
+            read_bounds=({place: Range(first, 20)}, {}),
+            read_positions={place: CopyPosition(b"", b"", 20, 20, target_only=UnmatchedRecords(*kept))},
             spots_at=SimpleNamespace(found={PLACE: SimpleNamespace(offset=unexpired)}),
         )
         return list(copy_effects.failover_consequences(Plan(""), session))
@@ -194,6 +236,9 @@ def copy_consequences(monkeypatch):
         ({}, {"first": 10}, []),
         ({"retention.bytes": "0"}, {}, [Severity.NOTE]),
         ({"retention.ms": "1000"}, {"unexpired": 9}, [Severity.WARNING]),
+        ({"retention.ms": "1000"}, {"unexpired": 0}, [Severity.WARNING]),
+        ({}, {"unexpired": 10}, [Severity.WARNING]),
+        ({}, {"topic": "app-repartition"}, []),
         ({"retention.ms": "1000"}, {"unexpired": 10}, []),
         ({"retention.ms": "1000"}, {"unexpired": -1}, []),
     ],
@@ -209,6 +254,24 @@ def test_a_copy_is_to_be_trimmed_where_time_does_not_explain_the_sources_start(
 def test_only_the_kept_records_that_the_trim_deletes_are_saved_first(copy_consequences, first, command):
     [found] = copy_consequences({}, kept=(first, 14, 14 - first))
     assert commands_in(found.advice)[0].startswith(command)
+
+
+@pytest.mark.parametrize(("records", "has_copies"), [(4, False), (3, True)])
+def test_the_saved_output_is_warned_of_copied_records_among_the_kept_ones(copy_consequences, records, has_copies):
+    [found] = copy_consequences({}, kept=(6, 10, records))
+    assert ("also holds copied records" in found.advice) == has_copies
+
+
+def test_without_the_source_a_copy_is_trimmed_to_the_start_that_was_last_seen(copy_consequences):
+    [found] = copy_consequences({}, is_lost=True)
+    assert commands_in(found.advice) == ["topic trim orders:0 --before-offset 8"]
+    assert copy_consequences({"denied": ""}, is_lost=True) == []
+
+
+def test_unreadable_settings_hide_no_trim_and_no_missing_tier(copy_consequences):
+    assert [entry.kind for entry in copy_consequences({"denied": ""})] == ["unknown"]
+    [found] = copy_consequences({"remote.storage.enable": "true"}, first=10, on_target={"denied": ""})
+    assert found.kind == "copies-not-tiered"
 
 
 def test_a_copy_of_a_tiered_topic_gets_the_command_with_the_sources_limits(copy_consequences):
@@ -272,3 +335,66 @@ def test_each_connector_is_named_with_what_it_lacks_on_the_target(
 def test_only_proven_heartbeats_stay_behind_without_a_decision(topic, evidence, reason):
     withheld = {topic: RecognisedTopic(evidence, customary_format(topic), AccessDenied("no"))}
     assert account_reading._skipped(MIRROR, [topic], [], withheld)[topic][0] is reason
+
+
+@pytest.mark.parametrize(
+    ("settings", "kinds"),
+    [
+        ({"topics.regex": "o.*"}, ["connector-group-left"]),
+        ({"topics": "orders", "consumer.override.group.id": "own"}, []),
+        ({"topic": "orders"}, ["connector-offsets-left"]),
+    ],
+)
+def test_a_sink_needs_its_own_group_and_a_source_the_offset_topic(settings, kinds):
+    mirror = MIRROR._replace(excluded_groups=("connect-*",))
+    found = connector_effects.carried_consequences({"one": settings}, mirror, ["offsets"], [])
+    assert [entry.kind for entry in found] == kinds
+
+
+def test_halted_and_unrelated_connectors_get_no_warning():
+    sinks = {"out": {"topics": "logs"}}
+    assert list(connector_effects._start_consequences(sinks, ["out"], is_source_lost=True)) == []
+    assert list(connector_effects.left_consequences(sinks, ["configs"], ["orders"])) == []
+
+
+@pytest.mark.parametrize(
+    ("copied", "is_lost", "expected"),
+    [
+        pytest.param([], False, {"connectors-left": ["in", "out"]}, id="found on the source"),
+        pytest.param([], True, {}, id="the target's own workers"),
+        pytest.param(["connect-configs"], False, CARRIED | {"connector-offsets-left": ["in"]}, id="a named topic"),
+        pytest.param(["connect-configs"], True, CARRIED | LOST | {"repeated": ["in"]}, id="only sources repeat"),
+    ],
+)
+def test_the_workers_topics_are_looked_for_on_the_source_or_else_among_the_copies(
+    monkeypatch, copied, is_lost, expected
+):
+    def recognise_topics(_, names, __):
+        roles = {"connect-configs": "config", "positions": "offset", "connect-status": "status"}
+        found = {name: SimpleNamespace(format=SimpleNamespace(role=roles[name]), is_certain=True) for name in names}
+        return found | {
+            "unread": SimpleNamespace(format=SimpleNamespace(role="config"), is_certain=False),
+            "plain": SimpleNamespace(format=None, is_certain=True),
+        }
+
+    monkeypatch.setattr(connector_effects, "recognise_topics", recognise_topics)
+    monkeypatch.setattr(
+        connector_effects, "repeat_consequences", lambda _, name, __: [warning("repeated", "", "", connectors=[name])]
+    )
+    values = {key: json.dumps(value).encode() for key, value in STORED.items()}
+    fix_results(monkeypatch, connector_effects, registry_urls=["new"])
+    fix_results(monkeypatch, connector_effects, NewestValues=SimpleNamespace(values=values, catch_up=lambda *_: None))
+    listing = fixed_session(*map(listed_topic, ("connect-configs", "connect-status", "positions")))
+    session, source = (listing, None) if is_lost else (fixed_session(), listing.cluster)
+    mirror = MIRROR._replace(topics=("orders", "positions"))
+    found = list(connector_effects.connector_consequences(session, source, mirror, ["orders", *copied]))
+    assert {entry.kind: entry.fields["connectors"] for entry in found} == expected
+    assert not any("connect-status" in entry.advice for entry in found)
+
+
+@pytest.mark.parametrize(("topic", "is_withheld"), [("heartbeats", True), ("heartbeats", False)])
+def test_the_heartbeats_that_the_opposite_mirror_writes_are_internal_unless_they_are_copied(topic, is_withheld):
+    opposite = SimpleNamespace(definition=MIRROR, copies=(), failed_over_ms=None)
+    found = RecognisedTopic(TopicEvidence.UNREADABLE, customary_format(topic), AccessDenied("no"))
+    skipped = account_reading._skipped(MIRROR, [topic], [opposite], {topic: found} if is_withheld else {})
+    assert skipped == ({topic: (AccountReason.INTERNAL, "")} if is_withheld else {})

@@ -33,6 +33,8 @@ def target_with(monkeypatch, group="logctl-connect", state="Stable", protocol="c
         ({"protocol": "consumer"}, {}, None),
         ({}, {"topics": ("*",)}, None),
         ({}, {"has_prefix": True}, None),
+        ({"group": "other"}, {"topics": ("other-configs",)}, "uses other-configs"),
+        ({}, {"excluded_topics": (CONFIGS,)}, None),
     ],
 )
 def test_only_a_running_worker_of_selected_topics_is_named(monkeypatch, group, options, words):
