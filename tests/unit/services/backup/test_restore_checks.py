@@ -1,5 +1,6 @@
 """What a restore checks before it writes, in which order it writes, and what it advises."""
 
+import re
 from types import SimpleNamespace
 
 import pytest
@@ -8,6 +9,7 @@ from support.fakes.sql_queries import definitions_of, query, restarts_in
 
 from logctl.admin.changes.operation import Plan, ReadyPlan
 from logctl.admin.contexts.target import ConnectionSettings
+from logctl.client.names import RULES_TOPIC
 from logctl.common.errors import AccessDenied, Declined, UsageError
 from logctl.services.backup.admin import (
     application_warnings,
@@ -213,3 +215,112 @@ def test_a_restore_on_apache_kafka_overwrites_the_seal_of_a_deleted_topic(
     fix_results(monkeypatch, restore_settings.SettingsChoice, _read_defaults=defaults, _refusal=None)
     choice = restore_settings.SettingsChoice(fixed_session(), {"name": "t"}, None)
     assert choice.interim(None, None, final, trims=False) == covered
+
+
+@pytest.fixture
+def advised_starts(monkeypatch):
+    """Returns the starts for a query, besides earliest. `existing`: by topic, its id; `held`: each topic's ranges."""
+
+    def starts(reader, restored, existing, held=((0, 0), (0, 1)), committed=(), has_state=False):
+        listed = {name: listed_topic(name, number) for name, number in existing.items()}
+        fix_results(
+            monkeypatch,
+            application_warnings,
+            _saved_definitions=definitions_of(reader),
+            topics_of=(listed, {}),
+            record_ranges=held,
+            input_histories={},
+            committed_offsets={reader.id: {(name, 0): 1 for name in committed}},
+            has_saved_state=has_state,
+        )
+        groups = {name: list(topic["groups"]) for name, topic in restored.items()}
+        warnings = list(application_warnings._query_warnings(fixed_session(), None, restored, groups))
+        return {start for _, start in restarts_in(warnings[0])} - {"earliest"} if warnings else None
+
+    return starts
+
+
+DEFINED = {DEFINITIONS_TOPIC: saved_topic(COPY)}
+
+
+@pytest.mark.parametrize(
+    ("restored", "sales_id", "site", "starts"),
+    [
+        pytest.param(DEFINED, 1, {}, None, id="the input is the original"),
+        pytest.param({"other": saved_topic(COPY)}, 2, {}, None, id="an unrelated restore"),
+        pytest.param(DEFINED, 2, {"committed": ["sales", "other"]}, {"committed"}, id="restored earlier with offsets"),
+        pytest.param(DEFINED, 2, {"committed": ["other"]}, {"latest"}, id="restored earlier without offsets"),
+        pytest.param(DEFINED, 2, {"held": [(3, 3)]}, {"committed"}, id="all records have expired"),
+    ],
+)
+def test_restored_definitions_fail_on_inputs_with_other_ids(advised_starts, restored, sales_id, site, starts):
+    assert advised_starts(COPY, restored, {"sales": sales_id, "billed": 1}, **site) == starts
+
+
+def test_a_joined_table_needs_no_offsets(advised_starts):
+    join = query("sales SHOPS", "billed")
+    assert advised_starts(join, {"SHOPS": saved_topic(join)}, {"sales": 1, "billed": 1}) == {"committed"}
+
+
+def test_a_state_is_advised_only_if_all_inputs_go_back_to_its_checkpoint(advised_starts):
+    join = query("a b", "TOTALS")
+    with_checkpoint, existing = saved_topic(join, metadata=CHECKPOINT), {join.changelog_topic: 1, "a": 1, "b": 1}
+    with_checkpoint["groups"][join.group_id]["offsets"].append((1, 1, ""))
+    assert advised_starts(join, {"a": with_checkpoint, "b": saved_topic(join, metadata="")}, existing) == {"state"}
+    assert advised_starts(join, {"a": with_checkpoint}, existing) == set()
+    assert advised_starts(join, {"a": saved_topic(join), "b": with_checkpoint}, existing) == set()
+    assert advised_starts(join, {"b": saved_topic(join)}, existing | {"a": 2}, has_state=True) == {"state"}
+
+
+def test_a_saved_partition_begins_at_its_oldest_extent():
+    topic = saved_topic(COPY) | {
+        "partitions": [{"extents": [{"first_offset": 2}, {"first_offset": 7}], "end_offset": 9}]
+    }
+    assert application_warnings._history(topic).firsts == (2,)
+
+
+@pytest.mark.parametrize(
+    ("declared", "options"),
+    [
+        (None, []),
+        ({"partitions": "3", "retention.ms": "5"}, []),
+        ({"partitions": "4"}, [None]),
+        (
+            {"retention.ms": "6", "cleanup.policy": "compact"},
+            ["--config retention.ms=6 --config cleanup.policy=compact"],
+        ),
+    ],
+)
+def test_a_restore_warns_where_a_state_file_declares_more_partitions_or_other_settings(monkeypatch, declared, options):
+    entry = declared and SimpleNamespace(owner="team", values=declared, declared=list(declared))
+    fix_results(monkeypatch, restore_advice, read_owners=SimpleNamespace(of=lambda _: entry))
+    warnings = restore_advice.state_file_warnings(None, "orders", {"retention.ms": "5"}, 3)
+    assert [(found := re.search("--config [^,]*", warning)) and found[0] for warning in warnings] == options
+
+
+def test_only_the_settings_that_change_are_named_for_a_restore_in_place():
+    topic = SimpleNamespace(name="orders", partitions=[0], replication_factor=1, configs={"retention.ms": "5"})
+    saved, final = {"partitions": [0], "replication_factor": 2, "configs": {}}, {"retention.ms": "5", "segment.ms": "9"}
+    factor, gained = restore_advice.in_place_warnings(fixed_session(brokers=range(2)), topic, saved, final)
+    assert commands_in(factor) == ["topic alter orders --replication-factor 2"]
+    assert re.findall(r"\S+=\S+", gained) == ["segment.ms=9"]
+
+
+@pytest.mark.parametrize(
+    ("name", "base", "following", "count"),
+    [
+        (RULES_TOPIC, "p1", None, 1),
+        (RULES_TOPIC, None, "p1", 1),
+        (RULES_TOPIC, "p2", None, 0),
+        ("orders", "p1", None, 0),
+    ],
+)
+def test_the_restored_rules_of_another_cluster_are_said_to_be_inactive(name, base, following, count):
+    points = [{"id": "p1", "cluster_id": "lost"}, {"id": "p2", "cluster_id": "here"}]
+    planner = SimpleNamespace(
+        _name=name,
+        _source={"base": base, "following": following},
+        _store=SimpleNamespace(points=lambda: (points, {})),
+        _session=fixed_session(),
+    )
+    assert len(list(restore_topic.TopicPlanner._rules_warnings(planner))) == count

@@ -2,12 +2,16 @@
 
 from unittest.mock import Mock
 
+import pytest
+from support.fakes.fixed_results import fix_results
+
 from logctl.admin.changes.operation import Plan, ReadyPlan
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.errors import Declined
 from logctl.services.backup.admin import application_warnings
 from logctl.services.backup.admin.gaps import deleted_topics
 from logctl.services.backup.admin.refusals import PartialRestore
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
 
 
@@ -65,3 +69,16 @@ def test_restored_source_offsets_get_the_commands_for_a_new_snapshot(monkeypatch
     [warning] = application_warnings.application_warnings(Mock(target=ClusterTarget(context="new")), Mock(), [step])
     assert warning.startswith("connector in: the restored offsets may be stale")
     assert all(f"`logctl connector {verb} in -C new`" in warning for verb in ("stop", "reset-offsets", "resume"))
+
+
+@pytest.mark.parametrize(
+    ("names", "is_counted"),
+    [(["connect-offsets", DEFINITIONS_TOPIC], True), (["connect-offsets"], False), ([DEFINITIONS_TOPIC], False)],
+)
+def test_queries_count_twice_only_if_source_offsets_are_left_out(monkeypatch, names, is_counted):
+    topics = {name: {"service": "state", "partitions": [{"extents": [{"records": 1}]}]} for name in names}
+    topics["connect-configs"] = {"service": "state", "partitions": [{"extents": []}]}
+    fix_results(monkeypatch, application_warnings, existing_topic=None, read_definitions=Mock(queries={}))
+    pipeline, _ = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
+    assert pipeline.endswith(f"run `{' '.join(names)}`")
+    assert ("count them again" in pipeline) == is_counted

@@ -1,12 +1,15 @@
 """Which points are named for a topic that was deleted or declared again, and for an erased key."""
 
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from support.fakes.fixed_results import commands_in, fix_results, fixed_session, id_text, listed_topic
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.client.consuming.span_reader import Portion
+from logctl.client.positions import Range
 from logctl.services.backup.admin import deletions, erased_keys, lost_namesakes, saved_namesakes, successors
 from logctl.services.backup.model.store import StoredPoints
 from logctl.wire.records import Record
@@ -115,3 +118,17 @@ def test_new_points_are_made_before_the_points_with_an_erased_key_are_pruned(mon
     first, last = commands_in(found.advice)
     assert ("--full" in first, last.startswith("backup prune")) == (True, True)
     assert ("regular backup" in found.advice) == has_other_topics
+
+
+def test_an_erasure_without_a_backup_store_names_no_points(session):
+    session.connection_settings = ConnectionSettings(())
+    assert list(erased_keys.backups_of_erased_key(Plan("", steps=(Step("", "", {"topic": "orders"}),)), session)) == []
+
+
+def test_the_first_record_of_a_partition_is_found_behind_portions_without_records(monkeypatch, session):
+    portions = [Mock(Portion, partition=("orders", 0), times=times) for times in ([], [3, 4], [5])]
+    reader = Mock(records=lambda portion: [([], None), (list(map(record_at, portion.times)), None)])
+    reader.events = lambda: (event for event in ("another event", *portions) if not reader.drop.called)
+    fix_results(monkeypatch, lost_namesakes, SpanReader=reader, ranges={("orders", 0): Range(0, 9)})
+    session.timeout_s = 1
+    assert lost_namesakes._first_records(session, listed_topic("orders")) == [record_at(3)]
