@@ -4,8 +4,10 @@ import json
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.state.files import load_state
+from logctl.admin.state.kind_plan import empty_kind_plan
 from logctl.admin.state.plan import ServiceOperations
 from logctl.admin.state.removals import Removals
 from logctl.admin.team.field_values import PRIVATE
@@ -42,3 +44,26 @@ def test_prune_removes_the_dropped_settings_and_delete_all_undeclared_settings(
     [operation] = operations.given
     assert [definition.config for definition in operation.definitions] == [DECLARED | kept]
     assert (len(report.left_behind), len(report.strays)) == (left_behind_count, strays_count)
+
+
+@pytest.mark.parametrize(
+    ("scope", "options", "deleted"),
+    [
+        pytest.param({"scope": {"connectors": ["o*"]}}, {}, [], id="plain"),
+        pytest.param({"scope": {"connectors": ["o*"]}}, {"deletes": True}, [("old",)], id="delete"),
+        pytest.param({}, {"prunes": True, "left_behind": {"connector/old": "team"}}, [("old",)], id="prune"),
+    ],
+)
+def test_delete_removes_the_connectors_in_scope_and_prune_the_dropped_ones(
+    tmp_path, monkeypatch, scope, options, deleted
+):
+    fix_results(monkeypatch, state_files, ConnectApi=None, read_connectors={}, connector_names=["old", "foreign"])
+    monkeypatch.setattr(state_files, "validated", lambda session, operation: operation)
+    path = tmp_path / "team.json"
+    path.write_text(json.dumps({"owner": "team", "connectors": [{"name": "one", "config": DECLARED}], **scope}))
+    operations = ServiceOperations([], [], empty_kind_plan(), [])
+    declared = load_state([str(path)])._replace(removals=Removals(**options))
+
+    state_files.add_operations(operations, None, declared, needs_secrets=True)
+
+    assert [operation[0] for operation in operations.taken] == deleted

@@ -16,6 +16,9 @@ DEBEZIUM = {"connector.class": "io.debezium.connector.postgresql.PostgresConnect
     [
         (DEBEZIUM, ["park.public.pay"]),
         ({**DEBEZIUM, "transforms.a.type": "org.apache.kafka.connect.transforms.RegexRouter"}, []),
+        ({**DEBEZIUM, "transforms.a.type": "io.confluent.connect.transforms.ExtractTopic$Value"}, []),
+        ({**DEBEZIUM, "transforms.a.field": "Topic", "predicates.a.type": "TopicNameMatches"}, ["park.public.pay"]),
+        ({"connector.class": "JdbcSourceConnector", "topic.prefix": "park"}, []),
         ({"topic": "parking"}, ["parking"]),
         ({}, []),
     ],

@@ -76,3 +76,13 @@ def test_a_declared_schema_is_compared_with_the_latest_version(
 def test_an_import_that_renumbers_versions_is_disruptive(is_renumbered, risk):
     request, export = import_plan.ImportSchemas("folder", keep_global=True), SimpleNamespace(digest=lambda: "")
     assert import_plan._ComparedImport(request, export, [], (), {}, is_renumbered)._step().risk is risk
+
+
+@pytest.mark.parametrize(
+    ("present", "missing", "risk"), [(None, 1, Risk.SAFE), ("FULL", 1, Risk.DISRUPTIVE), (None, 0, Risk.DISRUPTIVE)]
+)
+def test_an_import_is_disruptive_if_it_changes_a_setting_or_an_existing_subject(present, missing, risk):
+    entries, request = versions({"s": [1]})["s"], import_plan.ImportSchemas("folder", keep_global=True)
+    subject = ExportedSubject("s", {"compatibility": "NONE"}, entries, frozenset())
+    gap = import_plan.SubjectGap(subject, entries[:missing], (), {"compatibility": present}, ())
+    assert import_plan._ComparedImport(request, SimpleNamespace(digest=str), [gap], (), {}, False)._step().risk is risk
