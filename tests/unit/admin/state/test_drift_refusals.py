@@ -3,18 +3,24 @@
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.drift import Author, Difference
 from logctl.admin.changes.effect import Effect, Risk
-from logctl.admin.changes.operation import Change, Plan, StateFiles
-from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.operation import STATE_FILES_TITLE, Change, Plan, StateFiles
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget
 from logctl.admin.journal.applied import Applied
+from logctl.admin.journal.declarations import StoredDeclaration
 from logctl.admin.state import drift_guard, plan_rights, pruned
 from logctl.admin.state.drift_text import unused_reverts, with_decisions
+from logctl.admin.state.lost_topics import recreation_warnings
+from logctl.admin.state.three_way import LastApplied
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, Declined, OperationFailed
+from logctl.wire.primitives import uuid_text
 
 TOPIC, ACL = Resource("topic", "t"), Resource("acl", "allow User:a read on topic *")
 SETTING = Difference(TOPIC, "segment.ms", "1", "2", where="f:1")
@@ -168,3 +174,72 @@ def test_a_denied_plan_asks_for_no_more_rights_than_it_lacks(monkeypatch, sectio
     plan_rights.name_missing_rights(error, Session(cluster, Deadline(5), 5, {}), declared)
     commands = [one.replace("--operation ", "") for one in (error.hint or "").split("`") if one.startswith("logctl")]
     assert commands == [f"logctl acl grant --principal User:ci {grant}" for grant in grants]
+
+
+def test_only_the_harmful_revert_is_marked_as_refused_and_the_edits_are_set_apart(monkeypatch):
+    files = checked(monkeypatch, drift=(SETTING, REVOKED), edits=(SETTING._replace(field="x"),))
+    harmful, harmless, edit = files.consequences
+    assert (harmful.fields["refused"], harmless.fields["refused"], edit.kind) == (True, False, "file-edited")
+    assert ("refuses" in harmful.advice, "--on-drift keep" in harmless.advice) == (True, True)
+    [confirmed] = checked(monkeypatch, drift=(REVOKED,), on_drift="revert").consequences
+    assert not confirmed.fields["refused"]
+
+
+@pytest.mark.parametrize(("on_drift", "count"), [(None, 1), ("keep", 0)])
+def test_drift_that_stays_unasked_is_also_among_the_warnings_of_the_plan(on_drift, count):
+    files = StateFiles(drift=(SETTING._replace(is_kept=True),), edits=(SETTING,), on_drift=on_drift)
+    plan = drift_guard._with_drift_warnings(Plan("apply", state_files=files), session([]))
+    assert (len(plan.warnings), [one.kind for one in plan.state_files.consequences]) == (count, ["drift-kept"])
+
+
+@pytest.mark.parametrize(
+    ("field", "is_unmerged", "is_refused"), [("exists", True, True), ("exists", False, False), ("x", True, False)]
+)
+def test_yes_deletes_no_topic_that_a_colleagues_branch_declares(monkeypatch, field, is_unmerged, is_refused):
+    drift = Difference(TOPIC, field, "true", None, is_unmerged=is_unmerged)
+    assert bool(checked(monkeypatch, drift=(drift,), effects=DELETION).unprompted_refusal) is is_refused
+
+
+def test_a_current_checkout_deletes_records_with_yes(monkeypatch):
+    files = checked(monkeypatch, drift=(), effects=DELETION, consequences=(warning("undeclared", "other"),))
+    assert files.unprompted_refusal is None
+
+
+@pytest.mark.parametrize(("applied", "fields"), [("1", ["x"]), ("2", []), (None, [])])
+def test_a_saved_plan_finds_the_drift_that_it_would_revert(monkeypatch, applied, fields):
+    entry = Applied("topic/t", {"exists": "true", "x": applied}, declared=["exists", "x"], owner="a")
+    fix_results(monkeypatch, drift_guard, read_last_applied=applied and LastApplied({entry.name: entry}))
+    change = Change(TOPIC, {"configs": {"x": "2"}}, {"configs": {"x": "1"}})
+    plan = Plan(
+        f"{STATE_FILES_TITLE}owner a", (change,), state_files=StateFiles(drift=None), wants=SnapshotRequest(("t",))
+    )
+    assert [one.field for one in drift_guard._with_drift_warnings(plan, session([])).state_files.drift or ()] == fields
+
+
+@pytest.mark.parametrize(
+    ("is_shared", "outage", "unshared"),
+    [(True, None, {"local"}), (False, None, set()), (True, AccessDenied("no"), set())],
+)
+def test_local_entries_are_to_be_shared_only_if_the_teams_record_is_readable(monkeypatch, is_shared, outage, unshared):
+    stored = [StoredDeclaration(Applied("local"), None), StoredDeclaration(Applied("shared"), "ann")]
+    monkeypatch.setattr(drift_guard, "APPLIED", SimpleNamespace(outage=lambda _: outage, stored=lambda _: stored))
+    fix_results(monkeypatch, drift_guard, is_shared=is_shared)
+    assert drift_guard.read_last_applied(session([]), None).unshared == unshared
+
+
+@pytest.mark.parametrize(
+    ("name", "earlier", "is_set"),
+    [("topic/t", "", True), ("topic/t", "old", False), ("user/t", "", False), ("topic/u", "", False)],
+)
+def test_a_created_topic_is_recorded_with_its_id(name, earlier, is_set):
+    topic_id = bytes(range(16))
+    entry = drift_guard._with_topic_id(Applied(name, topic_id=earlier), SimpleNamespace(topic_ids={"t": topic_id}))
+    assert entry.topic_id == (uuid_text(topic_id) if is_set else earlier)
+
+
+@pytest.mark.parametrize("store", ["", "/backups"])
+def test_the_restore_of_a_recreated_topic_names_the_operators_store_or_its_variable(store):
+    here = SimpleNamespace(connection_settings=SimpleNamespace(backup_store=store), target=ClusterTarget())
+    [found] = recreation_warnings([REVOKED._replace(resource=TOPIC, is_recreated=True)], here)
+    assert ("--store /backups" in found.advice, BACKUP_STORE_VARIABLE in found.advice) == (bool(store), not store)
+    assert "ann" in found.message

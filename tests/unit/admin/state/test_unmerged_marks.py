@@ -4,6 +4,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.journal.applied import Applied
 from logctl.admin.state import unmerged
@@ -187,3 +188,34 @@ def test_files_are_not_known_to_differ_if_git_fails(monkeypatch, failing):
     monkeypatch.setattr(unmerged, "git_output", lambda _, command, *words: None if command == failing else "own")
     locations = SimpleNamespace(folders={Path(): ["a.yaml"]}, reads_whole=lambda _: True)
     assert unmerged._differing_versions(Path(), NEW, locations) == ()
+
+
+def test_files_outside_their_repository_count_as_an_edited_working_copy():
+    found = unmerged.read_checkout(SimpleNamespace(repository_folders=[]), is_outside=True)
+    assert (found.differs, found.is_edited) == (True, True)
+
+
+@pytest.mark.parametrize("branch", ["", "secret-fix"])
+def test_a_branch_is_recorded_as_a_digest_and_edits_count_only_in_the_files(monkeypatch, branch):
+    fix_results(monkeypatch, unmerged, git_output=branch, _default_commit=NEW, _differing_versions=())
+    found = unmerged.read_checkout(SimpleNamespace(repository_folders=[Path()]))
+    assert (bool(found.branch), "secret" in found.branch, found.is_edited) == (bool(branch), False, False)
+
+
+@pytest.mark.parametrize("details", ["120000 blob target", "160000 commit other"])
+def test_links_and_submodules_are_not_compared(monkeypatch, details):
+    name = "a.yaml" if "blob" in details else "module.yaml"
+    fix_results(monkeypatch, unmerged, git_output=f"100644 blob own\ta.yaml\0{details}\t{name}\0")
+    assert unmerged._differences(Path(), {"a.yaml": "own"}, NEW, is_whole=True) == []
+
+
+@pytest.mark.parametrize(("count", "is_merged"), [(8, True), (9, False)])
+def test_the_largest_mark_is_merged_in_one_of_the_folders_among_other_changes(monkeypatch, count, is_merged):
+    log = f":100644 100644 {OLD} {OTHER} M\tb.yaml\n:100644 100644 {OTHER} {NEW} M\ta.yaml\n"
+    monkeypatch.setattr(unmerged, "git_output", lambda folder, *_: log * (folder == Path("a")))
+    assert unmerged._was_merged({Path("a"): NEW, Path("b"): NEW}, (OLD, *[NEW] * count)) is is_merged
+
+
+def test_a_mark_is_not_merged_while_the_default_branch_has_no_change(monkeypatch):
+    fix_results(monkeypatch, unmerged, git_output="")
+    assert not unmerged._was_merged({Path(): NEW}, (OLD, NEW))
