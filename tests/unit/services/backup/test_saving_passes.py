@@ -10,6 +10,7 @@ from logctl.client.positions import Range
 from logctl.services.backup.admin import create, deletions
 
 PLACE = ("t", 0)
+QUIET = {("t", 1): Range(0, 10)}
 
 
 @pytest.mark.parametrize(
@@ -31,7 +32,7 @@ def test_what_comes_during_the_first_pass_is_saved_and_what_comes_later_is_warne
 
     class PointRun:
         def __init__(self, *_, rereads):
-            self.ranges = {PLACE: Range(0, 10)}
+            self.ranges = {PLACE: Range(0, 10), **QUIET}
             self.source = SimpleNamespace(moved_groups=lambda topic: ["g"] if "commit" in passes[-1] else [])
 
         def events(self):
@@ -46,7 +47,7 @@ def test_what_comes_during_the_first_pass_is_saved_and_what_comes_later_is_warne
 
     monkeypatch.delenv("LOGCTL_BACKUP", raising=False)
     monkeypatch.setattr(create, "PointRun", PointRun)
-    monkeypatch.setattr(deletions, "ranges", lambda *_: {PLACE: Range(0, 11 if "write" in passes[-1] else 10)})
+    monkeypatch.setattr(deletions, "ranges", lambda *_: {PLACE: Range(0, 11 if "write" in passes[-1] else 10), **QUIET})
     session = Session(None, Deadline(30), 30, {}, front_end=FrontEnd(warn=warnings.append))
     assert list(deletions.save_first(session, {"store": {}, "name": "t", "label": "l"}, deletion())) == ["deleted"]
     assert len(warnings) == warnings_count

@@ -1,0 +1,151 @@
+"""What the plan of a restore needs and says, by the state of its target and by its points."""
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+from support.fakes.fixed_results import fix_results, fixed_session, listed_topic
+
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.contexts.target import ConnectionSettings
+from logctl.common.errors import AccessDenied, Declined, OperationFailed
+from logctl.services.backup.admin import application_warnings, restore, restore_advice, restore_settings, restore_topic
+from logctl.services.backup.admin.refusals import PartialRestore
+from logctl.services.backup.admin.restore_target import TargetState
+from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
+
+STORE = {"url": "s3://b", "settings": {}}
+
+
+@pytest.fixture
+def planned(monkeypatch):
+    """Returns the planner of a topic of 50 bytes after its plan. `state`: of the existing topic, if any."""
+
+    def planner_of(state, *, may_write=True, extents=1, replicas=3, name=None):
+        selected = SimpleNamespace(saved={"groups": {}}, warnings=[])
+        fix_results(
+            monkeypatch,
+            restore_topic,
+            existing_topic=state and listed_topic("orders"),
+            content_of=SimpleNamespace(selected=selected, source={}, partition_count=1),
+            extents_of=[None] * extents,
+            total_bytes=50,
+            RestoreLedger=None,
+            RestoreConsumers=Mock(warnings=lambda _: []),
+            choose_protection=SimpleNamespace(by_brokers=True, sentence=lambda *_, **__: ""),
+            bare_replace_command="logctl",
+            is_unfinished=False,
+            topic_operations={"orders": 1 << (4 if may_write else 3)},
+            state_file_warnings=["state files"],
+            final_changes={},
+            **dict.fromkeys(("until_warnings", "in_place_warnings", "_other_settings", "refuse_producers"), ()),
+        )
+        fix_results(
+            monkeypatch,
+            TopicPlanner,
+            _checked_state=state,
+            _is_restored=False,
+            _final_topic=({"replication_factor": replicas, "configs": {}}, SimpleNamespace(raised_from={})),
+            _plan_of=Plan(""),
+            **{name: {} for name in ("_check_objects", "_restorable", "_readers", "_interim_configs")},
+            **dict.fromkeys(("_group_warnings", "_rules_warnings"), ()),
+        )
+        session = fixed_session(is_read_only=False, client=SimpleNamespace(principal="User:ann"))
+        planner = TopicPlanner(session, Mock(), {"topic": "orders"}, TopicOptions(name))
+        planner.plan(STORE)
+        return planner
+
+    return planner_of
+
+
+@pytest.mark.parametrize("state", [None, TargetState.EMPTY])
+def test_a_restore_that_writes_records_is_refused_with_the_missing_grant(planned, state):
+    with pytest.raises(AccessDenied) as denial:
+        planned(state, may_write=False)
+    assert "--principal User:ann --topic orders --operation write" in denial.value.hint
+
+
+def test_a_restore_that_writes_no_record_needs_no_write_right(planned):
+    assert planned(TargetState.ALIKE, may_write=False).needed_bytes == 0
+    planned(None, may_write=False, extents=0)
+
+
+@pytest.mark.parametrize(
+    ("state", "replicas", "needed_bytes", "sets_settings"),
+    [
+        (None, 3, 150, True),
+        (None, None, 50, True),
+        (TargetState.USED, 2, 100, True),
+        (TargetState.BEGUN, 3, 0, True),
+        (TargetState.ALIKE, 3, 0, False),
+    ],
+)
+def test_only_a_whole_copy_needs_room_and_a_comparison_ignores_state_files(
+    planned, state, replicas, needed_bytes, sets_settings
+):
+    planner = planned(state, replicas=replicas)
+    assert (planner.needed_bytes, "state files" in planner._warnings) == (needed_bytes, sets_settings)
+
+
+@pytest.mark.parametrize(("name", "is_advised"), [(None, True), ("copy", False)])
+def test_producers_need_a_restart_only_after_a_restore_under_the_saved_name(planned, name, is_advised):
+    assert any("restart the producers" in text for text in planned(None, name=name)._warnings) == is_advised
+
+
+@pytest.mark.parametrize(
+    ("is_tiered", "refused", "blames_tiering"),
+    [("true", "true", True), ("true", "true false", False), ("other", "other", False)],
+)
+def test_tiering_is_blamed_only_if_the_cluster_accepts_the_topic_without_it(
+    monkeypatch, is_tiered, refused, blames_tiering
+):
+    error, switch = OperationFailed("refused"), restore_settings.TOPIC_SWITCH
+    error.kafka_name = "INVALID_CONFIG"
+    fix_results(monkeypatch, restore_settings, may_validate=True, age_and_size=(), limits_for={})
+    fix_results(monkeypatch, restore_settings.SettingsChoice, _read_defaults={})
+    choice = restore_settings.SettingsChoice(fixed_session(), {"name": "t"}, None)
+    choice._refusal = lambda configs: error if configs[switch] in refused.split() else None
+    with pytest.raises(OperationFailed):
+        choice.final(None, {switch: is_tiered}, ())
+    assert (f"--config {switch}=" in error.hint) == blames_tiering
+
+
+@pytest.mark.parametrize(("are_named", "asks"), [(True, False), (False, True)])
+def test_a_partial_restore_of_topics_that_were_not_named_needs_a_confirmation(are_named, asks):
+    accepted = SimpleNamespace(plan=lambda _: Plan(""))
+    assert PartialRestore(accepted, {"orders": Declined("no")}, are_named).plan(None).needs_confirmation == asks
+
+
+@pytest.mark.parametrize(
+    ("of_context", "until_ms", "options"),
+    [("s3://b", None, set()), ("s3://b", 0, {"--until", "@0"}), ("s3://other", None, {"--store", "s3://b"})],
+)
+def test_an_advised_restore_keeps_the_time_and_the_store(of_context, until_ms, options):
+    settings = ConnectionSettings((), context=SimpleNamespace(backup_store=of_context))
+    command = restore_advice.bare_restore_command(SimpleNamespace(connection_settings=settings), STORE, until_ms, {})
+    assert set(command.split()) - {"logctl", "backup", "restore"} == options
+
+
+@pytest.mark.parametrize(("failures", "count"), [([], 0), (["topic logs: lost"], 0), (["topic orders: lost"], 1)])
+def test_a_restore_repeats_what_went_wrong_with_its_topic_in_its_point(failures, count):
+    points = [{"id": "p1", "failures": failures, "warnings": []}]
+    source = {"topic": "orders", "base": "p1", "following": None, "until_ms": None}
+    assert len(list(restore._source_warnings(points, source))) == count
+
+
+@pytest.mark.parametrize(("last_used", "count"), [("2", 0), ("3", 1)])
+def test_the_newest_saved_schemas_decide_whether_records_may_lack_theirs(last_used, count):
+    points = [
+        {"id": name, "cluster_id": "lost", "cluster_topics": [], "parts": ["schemas"] * (name < "3")} for name in "123"
+    ]
+    assert len(list(restore._stale_schema_warnings(fixed_session(), points, last_used))) == count
+
+
+@pytest.mark.parametrize(("role", "warnings"), [("config", ["connectors"]), ("offset", ["offsets"]), (None, [])])
+def test_a_restored_topic_of_connect_gets_the_warnings_of_its_role(monkeypatch, role, warnings):
+    fix_results(monkeypatch, application_warnings, select_topic=Mock(), _query_warnings=[], _saved_role=role)
+    fix_results(
+        monkeypatch, application_warnings, _connector_warnings=["connectors"], _source_offset_warnings=["offsets"]
+    )
+    step = Step("", "", {"topic": {"name": "t"}, "source": {}, "groups": []})
+    assert list(application_warnings.application_warnings(fixed_session(), Mock(), [step])) == warnings
