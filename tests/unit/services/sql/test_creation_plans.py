@@ -259,3 +259,27 @@ def test_an_insert_into_the_topic_of_a_service_is_declined(site, monkeypatch):
     fix_results(monkeypatch, new_queries, service_topics={"out": SimpleNamespace(reason="it holds schemas")})
     with pytest.raises(Declined):
         site.draft("INSERT INTO copied SELECT k, n + 1 AS n FROM sales")
+
+
+@pytest.mark.parametrize(
+    ("former_rules", "serves", "is_up_to_date"),
+    [((), [True, True], True), (("old",), [True, True], False), ((), [True, False], False)],
+)
+def test_a_query_with_former_rules_or_one_changed_input_is_out_of_date(
+    monkeypatch, site, former_rules, serves, is_up_to_date
+):
+    site.apply(
+        "CREATE TABLE names (k VARCHAR PRIMARY KEY, s INT) WITH (KAFKA_TOPIC='n', VALUE_FORMAT='JSON', PARTITIONS=2)",
+        "CREATE STREAM joined AS SELECT sales.k, s FROM sales JOIN names ON sales.k = names.k",
+    )
+    [query] = site.definitions.queries.values()
+    fix_results(monkeypatch, create, former_rules=former_rules, serves_input=None).serves_input.side_effect = serves
+    assert site.draft()._is_up_to_date(query, SqlOptions()) == is_up_to_date
+
+
+@pytest.mark.parametrize(("engine", "is_checked"), [("logctl", True), ("flink", False)])
+def test_an_insert_warns_of_its_results_subject_unless_it_runs_on_flink(monkeypatch, site, engine, is_checked):
+    site.apply(COPY.format(""))
+    fix_results(monkeypatch, create, check_existing_subjects=["subject"])
+    draft = site.draft("INSERT INTO copied SELECT k, n FROM sales WHERE n > 1", engine=engine)
+    assert ("subject" in draft._warnings) == is_checked
