@@ -67,3 +67,18 @@ def test_delete_removes_the_connectors_in_scope_and_prune_the_dropped_ones(
     state_files.add_operations(operations, None, declared, needs_secrets=True)
 
     assert [operation[0] for operation in operations.taken] == deleted
+
+
+@pytest.mark.parametrize(("deletes", "nulls"), [(False, ("by.hand",)), (True, ())])
+def test_only_delete_removes_an_undeclared_null_setting(tmp_path, monkeypatch, deletes, nulls):
+    present = Connector("a", "sink", DECLARED, nulls=("by.hand",))
+    fix_results(monkeypatch, state_files, ConnectApi=None, read_connectors={"a": present})
+    monkeypatch.setattr(state_files, "validated", lambda session, operation: operation)
+    path = tmp_path / "team.json"
+    path.write_text(json.dumps({"owner": "team", "connectors": [{"name": "a", "config": DECLARED}]}))
+    operations = ServiceOperations([], [], empty_kind_plan(), [])
+    declared = load_state([str(path)])._replace(removals=Removals(deletes=deletes))
+
+    state_files.add_operations(operations, None, declared, needs_secrets=True)
+
+    assert operations.given[0].definitions[0].nulls == nulls

@@ -72,3 +72,10 @@ def test_a_single_pass_waits_for_a_stopped_partition_only_if_it_will_resume(stop
         SimpleNamespace(_shared=shared, _ends={PLACE: None}), assignment, own, None
     )
     assert progress[::2] == ((1, {}) if is_waited_for else (0, {PLACE: stop}))
+
+
+@pytest.mark.parametrize(("cause", "count"), [(StopCause.TARGET_RECREATED, 1), (StopCause.RECORDS_EXPIRED, 0)])
+def test_only_a_new_copy_needs_its_tiering_again(monkeypatch, cause, count):
+    fix_results(monkeypatch, resume, _new_settings=[])
+    plan = resume._stops_plan(SimpleNamespace(name="dr", control=None), {PLACE: stop_at(cause)}, {})
+    assert sum("`tier enable`" in warning for warning in plan.warnings) == count
