@@ -37,3 +37,10 @@ def test_since_allows_for_a_clock_that_is_behind_but_refuses_the_future(monkeypa
     assert times.parse_age_s(f"@{now_s + skew_s}") == 0
     with pytest.raises(UsageError, match="future"):
         times.parse_age_s(f"@{now_s + skew_s + 1}")
+
+
+def test_an_offset_or_timestamp_has_at_most_64_bits():
+    assert times.int64(str(2**63 - 1), "") == 2**63 - 1
+    for digits in (str(2**63), "9" * 5000):
+        with pytest.raises(UsageError):
+            times.int64(digits, "")
