@@ -152,3 +152,23 @@ def test_a_moved_description_counts_only_for_the_process_that_holds_the_lock(liv
     fix_results(monkeypatch, local_nodes, lock_holder=holder)
     node = local_nodes.describe(live.rename(live.with_name("moved")) / "node-1")
     assert (node.state, node.pid) == (state, holder)
+
+
+@pytest.mark.parametrize(
+    ("copied", "reported", "folders"), [([3], [], "live"), ([2, 3], [], ""), ([2, 3], ["live"], "live")]
+)
+def test_of_folders_that_share_a_node_only_the_one_that_the_cluster_reports_counts(
+    monkeypatch, tmp_path, copied, reported, folders
+):
+    held = {"live": [1, 2], "copy": copied}
+    (tmp_path / "live").mkdir()
+    fix_results(monkeypatch, known_folders, candidates=[tmp_path / name for name in held])
+    monkeypatch.setattr(
+        known_folders, "nodes_of", lambda folder: [LocalNode(n, "first", folder.name, "") for n in held[folder.name]]
+    )
+    found = known_folders.nodes_of_cluster("first", [str(tmp_path / name / "node-1") for name in reported])
+    assert [found[n].log_dir for n in (1, 2) if n in found] == folders.split() * 2
+
+
+def test_a_log_directory_outside_any_data_folder_adds_no_folder(live, tmp_path):
+    assert tmp_path / "other" not in known_folders.candidates([str(tmp_path / "other/node-1")])
