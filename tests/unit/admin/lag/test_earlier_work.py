@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.lag import habits, late_groups
-from logctl.admin.lag.earlier_work import has_quit
+from logctl.admin.lag.earlier_work import first_delays_s, has_quit
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 
 PLACE = ("t", 0)
@@ -32,7 +32,7 @@ def test_only_short_or_thrice_similar_runs_are_a_schedule(runs_and_pauses_s, exp
 
 
 class Unread(tuple):
-    lag, end = 5, 105
+    topic, lag, end = "t", 5, 105
 
 
 @pytest.mark.parametrize(
@@ -138,3 +138,45 @@ def test_a_changed_fault_is_read_again_soon_and_an_ended_fault_is_not(monkeypatc
     assert not reader._is_due("g", evidence)
     evidence.samples = [SimpleNamespace(at_s=4025)]
     assert reader._is_due("g", evidence) is is_due
+
+
+@pytest.mark.parametrize(
+    ("changes", "ends", "caught_up_s", "expected"),
+    [
+        ({10: "a", 300: ""}, [0, 100], 290, True),
+        ({10: "a", 300: ""}, [0], 290, True),
+        ({10: "a", 300: ""}, [100], 100, False),
+        ({10: "", 15: "a", 300: ""}, [0, 100], 290, False),
+        ({10: "", 15: "a", 300: ""}, [100, 100], 100, True),
+        ({10: "a", 30: "ab", 300: ""}, [100, 100], 100, True),
+        ({30: "a", 300: ""}, [0, 100], 290, False),
+        ({30: "a", 40: "", 50: "a", 300: ""}, [100, 100], 100, True),
+        ({30: "a", 40: "", 70: "a", 300: ""}, [100, 100], 100, False),
+        ({10: "a", 119: ""}, [50, 50], 100, False),
+        ({10: "a", 120: ""}, [50, 50], 100, True),
+        ({10: "a", 300: "b"}, [100, 100], 100, False),
+    ],
+)
+def test_a_service_began_with_its_topics_or_stayed_after_its_only_start(changes, ends, caught_up_s, expected):
+    logged = [MemberChange(at_s * 1000, frozenset(members)) for at_s, members in changes.items()]
+    log = GroupLog({PLACE: [LoggedCommit(20_000, 50), LoggedCommit(caught_up_s * 1000, 100)]}, logged, [])
+    past = SimpleNamespace(log=log, times_ms=[0, 60_000][: len(ends)], ends={PLACE: ends})
+    entry = Unread(PLACE)
+    entry.oldest_ms = 400_000
+    assert has_quit(past, SimpleNamespace(group=SimpleNamespace(members=()), partitions=[entry])) is expected
+
+
+@pytest.mark.parametrize(
+    ("ends", "resets_ms", "expected"),
+    [
+        ({0: 60, 50_000: 70}, (), {"t": 100}),
+        ({0: 10, 50_000: 70}, (), {"t": 50}),
+        ({20_000: 10, 50_000: 70}, (), {"t": 80}),
+        ({0: 60}, (100_000,), {}),
+        ({100_000: 60}, (), {}),
+    ],
+)
+def test_the_first_delay_comes_from_the_oldest_end_that_a_real_commit_passed(ends, resets_ms, expected):
+    past = SimpleNamespace(times_ms=list(ends), ends={PLACE: list(ends.values())})
+    moves = [[LoggedCommit(20_000, 50), LoggedCommit(100_000, 100)]]
+    assert first_delays_s(past, moves, SimpleNamespace(partitions=[Unread(PLACE)]), resets_ms) == expected

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import math
 from types import SimpleNamespace
 
 import pytest
 
 from logctl.admin.groups import lag_reading as reading
-from logctl.admin.groups.commit_pattern import pattern_of
+from logctl.admin.groups.commit_pattern import CommitPattern, pattern_of
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.lag_reading import with_losses_checked
 from logctl.admin.groups.stored_offsets import StoredOffset
-from logctl.admin.lag.judge import LagLimits
+from logctl.admin.lag import late_groups
+from logctl.admin.lag.evidence import Membership, Standstill, Wait, is_cleared
+from logctl.admin.lag.judge import LagLimits, _Judge, _Position
 from logctl.admin.lag.listing import catch_up_text
 from logctl.admin.lag.model import LagModel, _with_allowed_delay
+from logctl.admin.lag.past import GroupPast, add_past
 from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
@@ -341,3 +345,210 @@ def test_a_declared_delay_replaces_the_excuse_of_a_habit():
 def test_a_position_that_keeps_going_back_is_repeating(rewinds, progress):
     verdict = judged_after(*(look(row(0, offset, 900)) for offset in [50, 0] * rewinds))
     assert (verdict.word, verdict.progress) == ("rewinding", progress)
+
+
+def watched(*samples: GroupLag, step_s: float = 10.0) -> LagModel:
+    """Return a model with these samples, of which the first is taken at 1000 s on both clocks."""
+    model = LagModel()
+    for index, sample in enumerate(samples):
+        model.add(1000 + index * step_s, [sample], int(1000 + index * step_s) * 1000)
+    return model
+
+
+def test_a_group_whose_members_are_hidden_is_not_called_stopped(monkeypatch) -> None:
+    monkeypatch.setattr(Group, "hides_members", True)
+    now = look(row(0, 5, 9, None), members=())
+    assert watched(now).judge(now).verdict.word is None
+
+
+def test_an_idle_group_is_judged_anew_when_its_figures_change() -> None:
+    idle, behind = (look(row(0, 5, end, None), members=()) for end in (5, 9))
+    model = watched(idle, idle)
+    assert model.judge(idle).verdict.word == "ok"
+    model.add(1020.0, [behind])
+    assert model.judge(behind).verdict.word != "ok"
+
+
+@pytest.mark.parametrize(
+    ("earlier", "allowed_s", "later_s", "young_for_s"),
+    [([["other"], []], 0, 10, 10), ([[]], 0, 10, None), ([["other"]], 60, 10, None), ([["other"]], 0, 86_400, None)],
+)
+def test_a_group_is_young_for_a_while_if_an_earlier_listing_lacked_it(earlier, allowed_s, later_s, young_for_s) -> None:
+    model, now = LagModel(), look(row(0, 5, 9))
+    model.allowed_delays = {"g": allowed_s}
+    for at_s, names in enumerate(earlier):
+        model.add(at_s, [look(row(0, 5, 9), name=name) for name in names])
+    model.add(10, [now])
+    model.add(10 + later_s, [now])
+    assert model.judge(now).young_for_s == young_for_s
+
+
+@pytest.mark.parametrize(
+    ("ends", "is_growing"), [((9, 9, 9), False), ((9, 9, 900), True), ((9, 900, 900), True), ((None, None, 9), False)]
+)
+def test_a_lag_grows_if_it_exceeds_any_recent_lag(ends, is_growing) -> None:
+    samples = [look(row(0, 5, end), row(1, None, 9000 * index)) for index, end in enumerate(ends)]
+    assert watched(*samples).judge(samples[-1]).is_growing == is_growing
+
+
+@pytest.mark.parametrize(
+    ("members", "logged", "logged_s", "moves_s", "expected"),
+    [
+        ("", True, 100, (0, 0), True),
+        ("", True, 99, (0, 0), False),
+        ("a", True, 200, (0, 0), False),
+        ("", False, 200, (0, 150), False),
+        ("", False, 200, (150, 160), True),
+    ],
+)
+def test_commits_count_as_self_assigned_only_after_the_last_member_left(members, logged, logged_s, moves_s, expected):
+    evidence = watched(look(row(0, 5, 9))).evidence["g"]
+    evidence.memberships, evidence.pattern = [Membership(100, frozenset(members))], CommitPattern(0, None, logged)
+    evidence.logged_s, evidence.moves_s = logged_s, moves_s
+    assert evidence.is_self_assigned == expected
+
+
+def test_a_topic_that_a_consumer_without_membership_commits_is_not_unsubscribed() -> None:
+    member = READER._replace(
+        assignment={}, entry=SimpleNamespace(member_metadata=b"\0\0" + Subscription(topics=["other"]).encode(0))
+    )
+    samples = [look(row(0, offset, offset + 4, None), members=(member,)) for offset in (0, 10, 20, 30)]
+    assert watched(*samples).judge(samples[-1]).verdict.word == "ok"
+
+
+@pytest.mark.parametrize(("from_s", "until_s", "is_young"), [(59, 70, True), (60, 135, False), (100, 136, True)])
+def test_a_commit_in_its_second_minute_shows_that_a_new_group_has_no_long_cycle(from_s, until_s, is_young) -> None:
+    evidence = watched(look(row(0, 5, 9))).evidence["g"]
+    evidence.young_since_s = 0
+    evidence.add_move(from_s, until_s)
+    assert math.isfinite(evidence.young_since_s) == is_young
+
+
+@pytest.mark.parametrize(
+    ("wait_s", "before", "after", "expected"),
+    [(500, 0, 99, False), (500, 0, 100, True), (30, 0, 1, True), (500, -1, 1, True), (500, 999, 1000, True)],
+)
+def test_a_long_wait_can_be_a_habit_only_if_its_commit_clears_a_fifth(wait_s, before, after, expected) -> None:
+    timeline = SimpleNamespace(samples=[SimpleNamespace(ends=[1000])], reached_s=lambda _, offset: offset)
+    assert is_cleared(timeline, 0, Wait(0, wait_s), before, after) == expected
+
+
+@pytest.mark.parametrize(
+    ("members", "joined", "is_cut_off", "since_s"),
+    [
+        ((READER,), True, False, 980),
+        ((READER,), True, True, -math.inf),
+        ((READER,), False, False, -math.inf),
+        ((), False, False, 990),
+    ],
+)
+def test_a_group_is_new_only_if_the_log_has_its_whole_life(members, joined, is_cut_off, since_s) -> None:
+    evidence = watched(look(row(0, 5, 9, READER if members else None), members=members)).evidence["g"]
+    log = GroupLog({("t", 0): [LoggedCommit(990_000, 5)]}, [MemberChange(980_000, frozenset(["m-1"]))] * joined, [])
+    add_past(evidence, GroupPast(log, [], {}, is_cut_off))
+    assert evidence.young_since_s == since_s
+
+
+@pytest.mark.parametrize(
+    ("member", "end", "oldest_s", "step_s", "is_late"),
+    [
+        (READER, 9, 900, 10, True),
+        (READER, 9, 1005, 10, False),
+        (None, 9, 1005, 10, True),
+        (None, 5, 900, 10, False),
+        (None, 9, 900, 86_400, False),
+    ],
+)
+def test_the_past_is_read_for_old_or_unowned_records_that_samples_do_not_cover(member, end, oldest_s, step_s, is_late):
+    now = look(row(0, 5, end, member)._replace(oldest_ms=oldest_s * 1000))
+    evidence = watched(now, now, step_s=step_s).evidence["g"]
+    assert late_groups._is_late(evidence) == is_late
+
+
+@pytest.mark.parametrize(
+    ("figures", "replaced_s", "is_due"),
+    [
+        ([(5, 9), (5, 9)], -math.inf, False),
+        ([(5, 9), (5, 5)], 1010, True),
+    ],
+)
+def test_the_past_of_a_retired_group_is_read_again_only_after_a_change_of_owner(figures, replaced_s, is_due) -> None:
+    evidence = watched(*(look(row(0, *pair, None), members=()) for pair in figures)).evidence["g"]
+    evidence.replaced_s = replaced_s
+    assert late_groups.PastReader(LagLimits())._is_due("g", evidence) == is_due
+
+
+@pytest.mark.parametrize(
+    ("interval_s", "has_past", "observed_s", "resting_s", "since_s"),
+    [
+        (5, True, 7, 0, 400),
+        (5, True, 7, 700, 700),
+        (5, True, 7, 1005, 1000),
+        (5, True, 6, 0, 1000),
+        (5, False, 7, 0, 1000),
+        (None, True, 7, 0, 1000),
+    ],
+)
+def test_a_missed_commit_proves_the_standstill_that_the_past_shows(
+    interval_s, has_past, observed_s, resting_s, since_s
+):
+    now = look(row(0, 5, 9))
+    evidence = watched(now, now, step_s=observed_s).evidence["g"]
+    evidence.pattern, evidence.has_past, evidence.resting_s = CommitPattern(0, interval_s, False), has_past, resting_s
+    assert _Judge(evidence, LagLimits(), False)._proved_since_s(Standstill(1000, 400)) == since_s
+
+
+@pytest.mark.parametrize(
+    ("arrival_s", "restarts", "expected"),
+    [(900, 0, (1210, 0)), (900, 2, (1210, 0)), (900, 3, (1100, 0)), (1150, 0, (1100, 1))],
+)
+def test_only_work_on_an_older_backlog_without_a_crash_loop_excuses_a_standstill(arrival_s, restarts, expected) -> None:
+    judge = _Judge(watched(look(row(0, 5, 9))).evidence["g"], LagLimits(), False)
+    consumer = SimpleNamespace(commits=[(1200, 1210, arrival_s)])
+    assert judge._after_other_backlogs(consumer, Standstill(1100, 1100), 1100, restarts) == expected
+
+
+@pytest.mark.parametrize(
+    ("progress", "has_survivors", "ages_s", "expected"),
+    [
+        ("restarting", False, [100, 99], True),
+        ("restarting", False, [200, 100], False),
+        ("restarting", True, [200, 0], False),
+        ("stuck-consumer", False, [200, 0], False),
+    ],
+)
+def test_a_record_is_blamed_for_restarts_only_if_it_alone_waits_and_no_member_survives(
+    progress, has_survivors, ages_s, expected
+) -> None:
+    judge = _Judge(watched(look(row(0, 5, 9), row(1, 5, 9))).evidence["g"], LagLimits(), False)
+    judge._ages_s, judge._survived_s = ages_s, 1000 if has_survivors else -math.inf
+    assert judge._blames_record(_Position(0, row(0, 5, 9), 200, 200, 200, 0, 60), progress) == expected
+
+
+@pytest.mark.parametrize(
+    ("step", "suspected_s", "age_s", "has_facts"),
+    [(1, 5, 5, False), (1, 5, 900, True), (500, 5, 900, False), (500, 900, 900, True)],
+)
+def test_old_timestamps_alone_do_not_put_a_moving_position_behind(step, suspected_s, age_s, has_facts) -> None:
+    entry = row(0, 5, 1005)._replace(oldest_ms=100_000)
+    evidence = watched(look(entry)).evidence["g"]
+    evidence.standstills["t", 0] = Standstill(1000, 1000, step)
+    position = _Position(0, entry, 0, suspected_s, age_s, 0, 60)
+    assert (
+        bool(_Judge(evidence, LagLimits(), False)._with_facts(LagVerdict(None, ""), entry, position).facts) == has_facts
+    )
+
+
+@pytest.mark.parametrize(("progress", "is_excused"), [("delayed", True), ("between-runs", True), ("overdue", False)])
+def test_only_a_habit_excuses_the_age_of_unread_records(progress, is_excused) -> None:
+    judge = _Judge(watched(look(row(0, 5, 9))).evidence["g"], LagLimits(), False)
+    verdict = judge._with_habit(LagVerdict("ok", "", progress=progress), _Position(0, row(0, 5, 9), 0, 0, 200, 300, 60))
+    assert (verdict.usual_s, verdict.excused_s > 0) == (300, is_excused)
+
+
+def test_a_standstill_that_began_shortly_before_the_end_of_an_outage_counts_from_that_end() -> None:
+    now = look(row(0, 5, 9))
+    model = watched(*[now] * 11)
+    assert model.judge(now).verdict.word == "stalled"
+    model.evidence["g"].gap_s = 1040
+    assert model.judge(now).verdict.word is None

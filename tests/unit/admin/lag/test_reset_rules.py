@@ -84,3 +84,9 @@ def test_the_reset_of_another_partition_is_not_noted():
     evidence = evidence_of(70, 430, 30.0)
     add_resets(evidence, log_of(EMPTY_FROM_10_TO_20, {5: 1}), {15})
     assert evidence.resets == {}
+
+
+def test_a_commit_in_any_time_without_members_is_a_reset():
+    changes = [MemberChange(at_ms, frozenset(members)) for at_ms, members in {10: "", 20: "a", 30: "", 40: "a"}.items()]
+    log = GroupLog({("t", 0): [LoggedCommit(at_ms, 1) for at_ms in (15, 25, 35, 45)]}, changes, [])
+    assert reset_times_ms(log) == {15, 35}
