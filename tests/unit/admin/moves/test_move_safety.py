@@ -5,12 +5,15 @@ from unittest.mock import Mock
 
 import pytest
 from support.fakes import move_snapshots
+from support.fakes.fixed_results import fix_results
 
+from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
-from logctl.admin.moves import auto_throttle, gates, leftovers, wave_run
+from logctl.admin.moves import auto_throttle, gates, journalled, leftovers, wave_run
 from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.held import HeldPartition
 from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.monitor import SeenReplicas
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.schedule import schedule
 from logctl.admin.topics.min_isr import UNREADABLE
@@ -94,3 +97,23 @@ def test_a_throttle_stays_while_a_move_or_a_process_needs_it(cancelled, is_runni
     places = [("orders", number) for number in cancelled]
     assert leftovers.claims_ending_with(places, Snapshot(states=states)) == [claim] * ends
     assert (claim.is_left_over, claim._replace(is_needed=False).is_left_over) == (False, not is_running)
+
+
+@pytest.mark.parametrize(
+    ("leader", "running", "down"), [(1, {1, 2, 3}, []), (1, {1, 2}, ["3"]), (-1, {2, 3}, ["1"]), (-1, {1, 2, 3}, [])]
+)
+def test_the_obstacle_of_a_move_names_only_brokers_that_are_down(leader, running, down):
+    obstacle = SeenReplicas(0, running, {}, ()).obstacle(ReplicaMove(PLACE, (1, 2), (1, 3), leader))
+    assert ([word for word in obstacle.split() if word.isdigit()], "down" in obstacle) == (down, bool(down))
+
+
+@pytest.mark.parametrize(
+    ("done", "moving_now", "warns"), [({0}, {}, True), (set(), {}, False), ({0}, UNDER_WAY, False)]
+)
+def test_resuming_warns_if_it_restarts_a_move_that_was_really_cancelled(monkeypatch, done, moving_now, warns):
+    cancellation = Plan("", steps=(Step("move.cancel", "", {"partitions": [PLACE]}),))
+    records = [Mock(plan_id="move"), Mock(plan_id="cancel", done=done, plan=lambda: cancellation)]
+    fix_results(
+        monkeypatch, journalled, cluster_plans=records, under_way=moving_now, targets_of_plan=[Mock(place=PLACE)]
+    )
+    assert bool(journalled.restart_warnings(records[0], Plan(""), None, None)) == warns

@@ -1,6 +1,7 @@
 """Which throttles a reassignment sets, keeps and restores, and when a wave starts and ends."""
 
 from contextlib import nullcontext
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
@@ -8,7 +9,7 @@ from support.fakes.fixed_results import fix_results, offline_session
 from support.fakes.move_snapshots import A0, A1, B0, claim, snapshot
 
 from logctl.admin.changes.automatic_rates import is_automatic
-from logctl.admin.changes.snapshot import Partition
+from logctl.admin.changes.snapshot import Partition, Snapshot
 from logctl.admin.journal.history import DONE, FAILED
 from logctl.admin.moves import (
     cancel,
@@ -23,6 +24,7 @@ from logctl.admin.moves import (
 from logctl.admin.moves.auto_throttle import ClusterStrain, next_rate
 from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.leftovers import OpenClaim
+from logctl.admin.moves.lowered_minimum import OpenLowering
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, Throttles
 from logctl.client.admin.configs import ALL_BROKERS, Entity
 from logctl.client.routing import PartitionReassignment
@@ -315,3 +317,42 @@ def test_a_removed_throttle_returns_unless_the_operator_has_cleared_it(monkeypat
     run._throttle = Mock(lost_settings=lambda _: {ONE: rates("900")})
     assert [event.consequence.kind for event in run._keep_throttle()] == ["throttle-lost"] * returns
     assert [call.args[1] for call in calls.apply_edits.mock_calls] == [{ONE: rates("900")}] * returns
+
+
+@pytest.mark.parametrize(
+    ("running", "moving", "arguments", "restored"),
+    [
+        (False, [], {}, "ab"),
+        (True, [], {}, ""),
+        (False, ["a:0"], {}, "b"),
+        (False, ["a:0"], {"ending": [("a", 0)]}, "ab"),
+        (False, ["a:0", "a:1"], {"ending": [("a", 0)]}, "b"),
+        (False, [], {"topics": ["a"]}, "a"),
+    ],
+)
+def test_a_lowered_minimum_returns_only_when_no_move_needs_it(running, moving, arguments, restored):
+    lowering = OpenLowering({"own": "2", "lowered": "1"}, SimpleNamespace(running=running, is_foreign=False))
+    states = {leftovers.CLAIMS: {"lowerings": dict.fromkeys("ab", lowering)}, leftovers.MOVES: dict.fromkeys(moving)}
+    plan = leftovers.minimum_restoration(Snapshot(states=states), **arguments)
+    assert [topic for step in plan.steps for topic in step.arguments["topics"]] == [*restored]
+
+
+@pytest.mark.parametrize(
+    ("answering", "with_unread", "claims"), [([ONE], True, 1), ([ONE], False, 0), ([ONE, TWO], True, 0)]
+)
+def test_a_silent_broker_may_still_have_a_throttle_that_the_others_lack(monkeypatch, answering, with_unread, claims):
+    cluster_with(monkeypatch, {broker: rates() for broker in answering})
+    assert len(leftovers.claims_among([SET], Mock(), None, with_unread=with_unread)) == claims
+
+
+def test_another_machines_claim_covers_the_rates_that_are_set(monkeypatch):
+    cluster_with(monkeypatch, {ONE: rates(), TWO: rates("900")})
+    [found] = leftovers.claims_among([record("p", "set", is_foreign=True)], Mock(), None)
+    assert list(found.claim.rates) == ["2"]
+
+
+@pytest.mark.parametrize(("restored", "is_throttling"), [("1", True), ("12", False)])
+def test_a_running_plan_throttles_until_it_has_restored_all_brokers(monkeypatch, restored, is_throttling):
+    records = [record("p", "set", running=True), record("p", "restore", DONE, claim(brokers=restored), running=True)]
+    fix_results(monkeypatch, leftovers, cluster_plans=records)
+    assert leftovers.is_throttling(Mock()) == is_throttling

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,6 +18,7 @@ from logctl.admin.nodes.voters import (
     RemoveVoter,
     add_voter,
     observe_voters,
+    rack_warnings,
     remove_voter,
     voter,
 )
@@ -212,3 +214,18 @@ def test_the_leaders_answer_about_a_new_voter(code: int, outcome: type[LogctlErr
         [(_, _, request)] = [asked for asked in scripted.brokers[1].asked if asked[0] == "AddRaftVoter"]
         assert [(each.name, each.host, each.port) for each in request.listeners] == [("CONTROLLER", "10.0.0.4", 9093)]
         assert request.voter_directory_id == bytes([4]) * 16
+
+
+@pytest.mark.parametrize(
+    ("racks", "voters", "warns"),
+    [
+        ("aabc", [0, 1, 2, 3], True),
+        ("aabcd", [0, 1, 2, 3, 4], False),
+        ("aabc", [0, 1, 9], True),
+        ("abc--", [0, 3, 4], False),
+        ("aab-", [0, 1, 2], False),
+    ],
+)
+def test_a_rack_with_half_of_the_voters_is_a_risk_if_three_racks_are_known(racks, voters, warns):
+    brokers = {node: SimpleNamespace(rack=rack.strip("-") or None) for node, rack in enumerate(racks)}
+    assert bool(rack_warnings(voters, brokers)) == warns
