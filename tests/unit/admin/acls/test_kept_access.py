@@ -5,10 +5,12 @@ import random
 import pytest
 
 from logctl.admin.acls import acls
+from logctl.admin.acls.access_changes import AclTransition
 from logctl.admin.acls.access_settings import AuthorizerSettings
 from logctl.admin.acls.acls import EVERY, Grant, Revoke, further_acls_note
 from logctl.admin.acls.explanations import AccessCase, explain
 from logctl.admin.acls.kept_access import left_open, overruled, requested_transition
+from logctl.admin.acls.overruling import overrulings, regranted
 from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.acls.unmatchable import acl_mismatches
 from logctl.admin.changes.plan_files import plan_from
@@ -116,3 +118,90 @@ def test_other_names_keep_their_spelling(name):
 )
 def test_a_revocation_without_principals_concerns_all_who_have_an_acl_on_the_name(name, rules, principals):
     assert acls._principals_on([("topic", name, "literal")], rules) == principals
+
+
+def changed(others, added=(), removed=(), **settings):
+    return AclTransition([*others, *removed], list(added), list(removed), AuthorizerSettings(**settings))
+
+
+DENIAL = READ._replace(permission="deny")
+NO_LOOKUP = DENIAL._replace(operation="describe")
+
+
+@pytest.mark.parametrize(
+    ("transition", "expected"),
+    [
+        (changed([NO_LOOKUP], [READ]), [("User:a", "*", "read")]),
+        (changed([DENIAL._replace(operation="write")], [READ]), []),
+        (changed([READ._replace(operation="describe")], removed=[READ]), []),
+        (changed([DENIAL], [READ], super_users=("User:a",)), []),
+        (changed([DENIAL._replace(host="10.0.0.1")], [READ]), [("User:a", "10.0.0.1", "read")]),
+        (changed([DENIAL._replace(host="10.0.0.1")], [READ._replace(host="10.0.0.2")]), []),
+        (changed([DENIAL._replace(host="no-address")], [READ]), []),
+        (changed([DENIAL], [READ._replace(host="no-address")]), []),
+        (changed([DENIAL], [READ._replace(principal="User:*")]), [("User:a", "*", "read")]),
+        (changed([DENIAL._replace(resource_name="stock")], [PREFIX]), []),
+        (changed([PREFIX._replace(permission="deny")], [PREFIX]), [("User:a", "*", "read")]),
+        (changed([], [READ, DENIAL]), [("User:a", "*", "read")]),
+        (changed([], [PREFIX, DENIAL]), []),
+        (changed([PREFIX], [READ._replace(operation="all")], [READ]), []),
+        (changed([], [READ._replace(operation="all")], [READ]), []),
+    ],
+)
+def test_an_acl_overrules_only_the_requests_that_it_shares_with_a_change(transition, expected):
+    assert [(*entry.overlap[:2], *entry.operations) for entry in overrulings(transition)] == expected
+
+
+def test_an_acl_does_not_grant_itself_again():
+    assert list(regranted([READ], [READ], [])) == []
+    assert list(regranted([READ], [PREFIX], [])) == [(READ, PREFIX)]
+
+
+@pytest.mark.parametrize(
+    ("denial", "granted", "is_explained"),
+    [(NO_LOOKUP, "read", True), (NO_LOOKUP, "describe", False), (DENIAL, "read", False)],
+)
+def test_a_denied_lookup_is_explained_where_it_stops_another_operation(denial, granted, is_explained):
+    [withheld] = overruled(changed([denial], [READ._replace(operation=granted)]))
+    assert ("describe first" in withheld.message) == is_explained
+
+
+def test_access_that_stays_for_one_host_names_the_host():
+    [kept] = overruled(changed([PREFIX._replace(host="10.0.0.1")], removed=[READ]))
+    assert "from 10.0.0.1 stays" in kept.message
+
+
+def test_warnings_beyond_the_limit_are_summed_up():
+    users = [READ._replace(principal=f"User:{name}") for name in "abc"]
+    first, rest = overruled(changed([DENIAL._replace(principal="User:*")], users), limit=1)
+    assert (first.kind, rest.fields["principals"]) == ("access-withheld", ["User:b", "User:c"])
+
+
+@pytest.mark.parametrize(("principal", "kinds"), [("User:*", ["super-users-exempt"]), ("User:a", [])])
+def test_only_a_denial_of_everyone_notes_that_super_users_keep_access(principal, kinds):
+    found = overruled(changed([], [DENIAL._replace(principal=principal)], super_users=("User:root",)))
+    assert [entry.kind for entry in found] == kinds
+
+
+@pytest.mark.parametrize(
+    ("transition", "command"),
+    [
+        (
+            changed([READ], removed=[READ._replace(operation="all")], allow_without_acl=True),
+            f"{DENY} all --topic shop.orders",
+        ),
+        (changed([READ._replace(operation="all")], removed=[PREFIX]), f"{DENY} read --topic shop.orders"),
+        (
+            changed([PREFIX], [READ._replace(operation="describe")], [READ._replace(operation="all")]),
+            f"{DENY} read --topic shop.orders",
+        ),
+    ],
+)
+def test_the_advised_denial_neither_opens_a_topic_nor_ends_wanted_access(transition, command):
+    [kept] = overruled(transition)
+    assert kept.advice.endswith(f": logctl acl {command}")
+
+
+@pytest.mark.parametrize("removed", [DENIAL, READ._replace(operation="cluster-action")])
+def test_the_end_of_an_acl_that_allowed_nothing_is_no_revocation_that_failed(removed):
+    assert list(left_open(changed([], removed=[removed], allow_without_acl=True))) == []
