@@ -2,12 +2,15 @@
 
 import pytest
 from support.fakes.assessed import SnapshotReader, assessed
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, net_transitions
 from logctl.admin.configs.file_defaults import FILE_DEFAULTS
 from logctl.admin.effects.forecast import TopicForecast
+from logctl.admin.effects.retention import _new_limits
+from logctl.admin.effects.topic_reader import FACTOR, PARTITIONS
 from logctl.admin.rules.published import parsed_rules
 from logctl.admin.rules.rules_file import broken_protections
 from logctl.client.admin.configs import Config, Entity, Layer
@@ -154,3 +157,51 @@ def test_a_settings_file_lowers_the_value_in_force_unless_a_dynamic_value_hides_
     monkeypatch.setattr(SnapshotReader, "is_answering", True)
     change = {"broker": broker, "before": {MS: before}, "after": {MS: after}}
     assert forecast(Step("machine.install", "", {FILE_DEFAULTS: change})).topics_losing_records == losing
+
+
+@pytest.mark.parametrize(
+    ("step", "created"),
+    [
+        (Step("record.produce", "", {"topic": "new"}), ["new"]),
+        (Step("record.produce", "", {"topic": "own"}), []),
+        (Step("record.produce", "", {}), []),
+        (Step("topic.create", "", {"name": "own", "partitions": 1, "replication_factor": 1}), ["own"]),
+    ],
+)
+def test_a_write_creates_only_a_missing_topic(step, created):
+    transitions = TopicForecast(SnapshotReader(topics=TOPICS)).advance(step)
+    assert [transition.after.name for transition in transitions if transition.before is None] == created
+
+
+@pytest.mark.parametrize(
+    ("name", "change", "value"),
+    [
+        ("preallocate", " TRUE", "true"),
+        ("message.timestamp.type", "CreateTime", "CreateTime"),
+    ],
+)
+def test_an_edited_value_is_forecast_as_brokers_read_it(name, change, value):
+    [transition] = TopicForecast(SnapshotReader(topics=TOPICS)).advance(edit("topic", "on1", {name: change}))
+    assert transition.after.own == {name: value}
+
+
+@pytest.mark.parametrize(("counts", "expected"), [({"partitions": 2}, (2, 3)), ({"replication_factor": 2}, (6, 2))])
+def test_the_controller_decides_the_missing_count_of_a_topic_that_is_created_again(monkeypatch, counts, expected):
+    fix_results(monkeypatch, SnapshotReader, validated_defaults={PARTITIONS: "6", FACTOR: "3"})
+    [transition] = TopicForecast(SnapshotReader(topics=TOPICS)).advance(
+        Step("topic.create", "", {"name": "own", **counts})
+    )
+    assert (transition.after.partitions, transition.after.replication_factor) == expected
+
+
+@pytest.mark.parametrize(
+    ("own", "changes", "limits"),
+    [
+        ({}, {MS: "0"}, {"t": {MS: 0}}),
+        ({"cleanup.policy": "compact"}, {"cleanup.policy": "delete"}, {"t": {MS: 100}}),
+        ({}, {"cleanup.policy": "compact,delete"}, {}),
+    ],
+)
+def test_a_limit_takes_effect_with_a_new_value_or_when_the_topic_begins_to_delete(own, changes, limits):
+    reader = SnapshotReader(topics=[TopicState("t", 1, 1, {0: (1,)}, own, INHERITED)])
+    assert _new_limits(TopicForecast(reader).advance(edit("topic", "t", changes)), "") == limits

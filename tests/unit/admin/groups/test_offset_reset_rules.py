@@ -416,3 +416,21 @@ def test_a_preview_counts_only_stored_records_and_warns_of_a_committing_client(m
         ["g"],
     )
     assert (found.kind, {name: found.fields[name] for name in figures}) == (kind, figures)
+
+
+def test_a_reset_warns_of_partitions_with_records_but_no_offset_in_the_groups_own_topics(monkeypatch):
+    first, end = Mock(at=lambda *_: 0), Mock(at=lambda _, number: 0 if number == 2 else 9)
+    fix_results(monkeypatch, reset, edges=SimpleNamespace(first=first, end=end))
+    cluster = Mock(leaders=[(topic, number) for topic in "ab" for number in range(3)])
+    filled = reset._filled_without_offset(cluster, [[("a", 0)], [("b", 0)]], None)
+    assert filled == [("a", 1), ("b", 1)]
+    operation = SimpleNamespace(filled=filled)
+    [left_out] = ResetGroups._left_out_warnings(operation, "g", {("a", 0): 5})
+    assert left_out.endswith(": --topic a")
+    assert list(ResetGroups._left_out_warnings(operation, "g", {("a", 0): 5, ("a", 1): 5})) == []
+
+
+@pytest.mark.parametrize(("offset", "kinds"), [(9, ["offsets-expired"]), (10, [])])
+def test_an_offset_at_the_log_start_has_not_expired(offset, kinds):
+    found = consequences._before_log_start("g", {("a", 0): offset}, {("a", 0): SimpleNamespace(first=10)})
+    assert [entry.kind for entry in found] == kinds
