@@ -248,3 +248,25 @@ def test_a_risk_of_a_loss_is_announced_again_after_a_pause():
     assert watch(9, LOSING) + watch(2, SLOW) + watch(2, LOSING) == ["began"]
     assert watch(9, SLOW) == []
     assert watch(9, LOSING) == ["worsened"]
+
+
+def test_two_causes_of_one_subject_are_two_problems_unless_both_concern_its_lag():
+    assert Watch()(9, DOWN, cause("other", "warning", "broker 2", "A log has damaged records", "")) == ["began began"]
+
+
+@pytest.mark.parametrize(
+    ("announced", "meanwhile", "is_news"),
+    [
+        ([LOSING | CRITICAL], [LOSING], True),
+        ([LOSING | CRITICAL], [LOSING | CRITICAL, SLOW], False),
+        ([SLOW | CRITICAL], [SLOW], False),
+    ],
+)
+def test_only_a_loss_that_has_paused_is_announced_again(announced, meanwhile, is_news):
+    watch = Watch()
+    assert watch(9, *announced) + watch(9, *meanwhile) == ["began"]
+    assert watch(9, *announced) == ["worsened"] * is_news
+
+
+def test_a_muted_critical_cause_does_not_hide_another_cause_of_the_same_lag():
+    assert Watch()(9, STALLED | CRITICAL | MUTED, LOSING) == ["began"]
