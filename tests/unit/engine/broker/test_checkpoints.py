@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import errno
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.fakes.assembled import Assembled
+from support.fakes.fixed_results import Raised, fix_results
 from support.fakes.topics import create, delete
 from support.generators.logs import batch, numbered
 from unit.engine.broker.test_log_dirs import arrive, move, produce, replica
 
+from logctl.engine.broker.partitions import log_retention
+from logctl.engine.broker.partitions.checkpoints import ReplicaLocation
 from logctl.engine.log.checkpoints import read_offsets
 from logctl.engine.log.directory import METADATA_FILE
-from logctl.engine.log.disk import RealDisk
+from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 from logctl.wire.primitives import uuid_text
 
@@ -82,3 +87,36 @@ def test_offsets_go_on_after_retention_has_emptied_a_log_that_the_cleaner_rolled
     replica(node).log.appender.roll(node.now_ms)
     replica(node).log.retention.apply(2 * node.now_ms)
     assert offsets_after_a_crash(node) == (30, 30)
+
+
+@pytest.mark.parametrize(("fails", "high_watermark"), [(False, 35), (True, 30)])
+def test_a_directory_whose_log_cannot_write_is_left_out_of_one_round(
+    node, tmp_path, monkeypatch, fails, high_watermark
+):
+    produce(node, batch(5, key=b"c"))
+    with monkeypatch.context() as patches:
+        if fails:
+            fault = DiskFault("write", "index", errno.ENOSPC)
+            fix_results(patches, type(replica(node).log), checkpoint=Raised(fault))
+        node.broker.replicas.notes.take()
+    assert noted(tmp_path)["replication"] == high_watermark
+    node.broker.replicas.notes.take()
+    assert noted(tmp_path)["replication"] == 35
+
+
+@pytest.mark.parametrize(
+    ("start_offset", "state", "is_blank", "is_opened"),
+    [
+        (30, {}, False, True),
+        (30, {}, True, False),
+        (0, {}, False, False),
+        (30, {"fenced": True}, False, False),
+        (30, {"removed": True}, False, False),
+    ],
+)
+def test_retention_opens_an_empty_log_only_for_files_of_deleted_records(start_offset, state, is_blank, is_opened):
+    closed = Mock(topic="t", partition=0, awake=False, summary=Mock(is_blank=is_blank), fenced=False, removed=False)
+    closed.configure_mock(**state)
+    directory = Mock(has_records=lambda _: False, start_offset=lambda _: start_offset)
+    retention = log_retention.LogRetention({("t", 0): ReplicaLocation(closed, directory)}, None, None, None, None)
+    assert retention._needs_its_log(closed, 0) == is_opened
