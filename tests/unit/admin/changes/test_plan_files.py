@@ -10,7 +10,8 @@ import yaml
 from support.fakes import fake_resources
 from unit.admin.changes.test_plans import snapshot, topic
 
-from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes import plan_files
+from logctl.admin.changes.operation import Plan, Risk, StateFiles
 from logctl.admin.changes.plan_files import read_plan, secrets_missing
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
@@ -153,3 +154,11 @@ def test_settings_that_were_written_as_numbers_are_the_text_that_was_written(nam
     in_yaml = yaml.safe_dump(json.loads(SETTINGS)).replace("x: 0.1", "x: 0.10")
     [step] = read_plan(SETTINGS if name == "plan.json" else in_yaml, name).steps
     assert step.arguments["changes"] == {"x": "0.10", "y": "604800000", "z": "true", "u": None}
+
+
+@pytest.mark.parametrize("reverts", [(), ("topic/a",)])
+def test_a_stored_plan_keeps_the_chosen_reverts_of_drift(monkeypatch: pytest.MonkeyPatch, reverts: Any) -> None:
+    monkeypatch.setattr(plan_files, "state_file_owners", lambda _: ["team"])
+    document = json.loads(json.dumps(Plan("apply", state_files=StateFiles(chosen_reverts=reverts)).document()))
+    assert ("reverted_drift" in document["aims"]) == bool(reverts)
+    assert plan_files.plan_from(document, "plan").state_files == StateFiles(chosen_reverts=reverts)

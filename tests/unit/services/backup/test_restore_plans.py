@@ -9,7 +9,14 @@ from support.fakes.fixed_results import fix_results, fixed_session, listed_topic
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts.target import ConnectionSettings
 from logctl.common.errors import AccessDenied, Declined, OperationFailed
-from logctl.services.backup.admin import application_warnings, restore, restore_advice, restore_settings, restore_topic
+from logctl.services.backup.admin import (
+    application_warnings,
+    restore,
+    restore_advice,
+    restore_run,
+    restore_settings,
+    restore_topic,
+)
 from logctl.services.backup.admin.refusals import PartialRestore
 from logctl.services.backup.admin.restore_target import TargetState
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
@@ -149,3 +156,30 @@ def test_a_restored_topic_of_connect_gets_the_warnings_of_its_role(monkeypatch, 
     )
     step = Step("", "", {"topic": {"name": "t"}, "source": {}, "groups": []})
     assert list(application_warnings.application_warnings(fixed_session(), Mock(), [step])) == warnings
+
+
+@pytest.mark.parametrize("schemas", [False, True])
+@pytest.mark.parametrize("acls", [False, True])
+def test_a_restore_warns_of_revoked_acls_and_stale_schemas_only_if_it_restores_such(monkeypatch, schemas, acls):
+    fix_results(monkeypatch, restore, open_backups=Mock(lost_point_warnings=list), _stale_schema_warnings=["stale"])
+    fix_results(monkeypatch, restore, _source_warnings=[], namesake_warnings=[], application_warnings=[])
+    fix_results(
+        monkeypatch,
+        restore.RestoreRequest,
+        _chosen_source={"topic": "orders", "base": "p1", "following": None},
+        _topic_plans=({"orders": Plan("")}, {}),
+        _access=[restore.ImportQuotas(()), *[restore.Grant(())] * acls],
+        _names=["orders"],
+        _schemas=Plan(""),
+        _points=[],
+        _replace_command=None,
+    )
+    monkeypatch.setattr(restore, "CombinedOperation", lambda _, operations: operations[0].plan(None))
+    request = restore.RestoreRequest(Mock(), (), None, None, TopicOptions(), schemas, acls, True, {}, (), False)
+    warnings = request.resolve(fixed_session()).warnings
+    assert ("stale" in warnings, any("--acls" in text for text in warnings)) == (schemas, acls)
+
+
+def test_a_restore_declares_its_topic_once_that_is_known():
+    assert restore_run._restored_topic({"topic": {"name": "t"}}).created == {"name": "t"}
+    assert not restore_run._restored_topic({"label": "of a deletion"}).created

@@ -8,7 +8,15 @@ from support.fakes.fixed_results import commands_in, fix_results, fixed_session,
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.common.errors import UsageError
-from logctl.services.mirror.admin import client_effects, failover, finding, record_schemas, schemas, status
+from logctl.services.mirror.admin import (
+    account_schemas,
+    client_effects,
+    failover,
+    finding,
+    record_schemas,
+    schemas,
+    status,
+)
 from logctl.services.mirror.admin.verify import command as verify
 from logctl.services.mirror.model.account import SourceAccount
 from logctl.services.mirror.model.control import MirrorControl
@@ -77,3 +85,10 @@ def test_among_several_mirrors_the_hint_narrows_the_choice_to_the_unfinished(mon
     with pytest.raises(UsageError) as refusal:
         finding._only_unfinished(None, names := ["m1", "m2", "m3"])
     assert [name for name in names if name in refusal.value.hint] == named
+
+
+@pytest.mark.parametrize(("is_earlier_release", "stays_missing"), [(True, True), (False, False)])
+def test_one_schema_that_an_earlier_release_never_copies_is_no_lag(monkeypatch, is_earlier_release, stays_missing):
+    fix_results(monkeypatch, account_schemas, copies_as_0_4=is_earlier_release, has_denied_extras=False)
+    plan = SimpleNamespace(missing=[Mock(subject="orders-value"), Mock(subject="other")], unrelated={"other"})
+    assert account_schemas._stays_missing(plan, MirrorControl("dr", {})) == stays_missing
