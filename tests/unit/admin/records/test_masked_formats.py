@@ -81,3 +81,9 @@ def test_a_header_is_masked_for_a_quote_of_three_characters(pin, shown):
 
 def test_binary_data_that_is_masked_whole_may_hold_the_field_of_a_search():
     assert not reading([MASK]).prepared("t", Record(0, 0, None, b"\x81\xa3pin\x07", ())).value.is_plain_text
+
+
+def test_a_header_is_masked_for_a_quote_with_the_escapes_of_json():
+    value = json.dumps({"name": "Müller"}).encode()
+    record = Record(0, 0, None, value, (("error", rb"no customer M\u00fcller here"),))
+    assert parse_masks(["value:$.name"], json.loads)(record).headers == (("error", b"***"),)
