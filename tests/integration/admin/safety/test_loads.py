@@ -87,3 +87,16 @@ def test_only_an_export_into_a_compacted_topic_with_records_is_said_to_replace_v
 def test_old_timestamps_are_said_to_expire_unless_the_records_are_loaded_as_new(logctl, load):
     assert "retention" in load("@ --json", EXPORT % 1000)
     assert "retention" not in load("@ --json --as-new", EXPORT % 1000)
+
+
+def test_the_key_column_of_a_table_gets_the_topics_format_for_keys(logctl, load):
+    load("@:0 -X logctl.format=@:key=int --csv --key-column id", b"id\n7\n")
+    assert "without keys" not in load("@:0 --csv --key-column id --key-format int", b"id\n7\n")
+    assert [one.key for one in stored(logctl)] == [SEVEN] * 2
+
+
+def test_an_export_in_csv_warns_if_it_has_records_of_several_topics(logctl, new_operator, load):
+    other = new_operator()
+    logctl.write("a")
+    other.write("b")
+    assert other.topic in load("@:1 --csv", logctl(f"record consume @ {other.topic} -o csv").data)

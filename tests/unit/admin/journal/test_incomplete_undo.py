@@ -8,6 +8,7 @@ from unit.admin.journal.test_plans_undo import record
 
 from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
+from logctl.admin.journal import review
 from logctl.admin.journal import undo as undoing
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.undo import UndoPlan
@@ -54,6 +55,15 @@ def test_a_deletion_on_another_machine_cannot_be_undone(monkeypatch, topic, erro
 def test_the_other_steps_are_undone_and_a_missing_topic_makes_that_partial(monkeypatch, topic, left_out, is_partial):
     undo = foreign_undo(monkeypatch, topic, Step("config.change", "", {}))
     assert (len(undo.not_undone), isinstance(undo.refusal, PartialFailure)) == (left_out, is_partial)
+
+
+def test_the_review_of_another_machines_plan_keeps_the_undo_partial(monkeypatch):
+    due = foreign_undo(monkeypatch, None, Step("config.change", "", {}))
+    fix_results(monkeypatch, UndoPlan, _without_restores=due)
+    fix_results(monkeypatch, review, claimed_plan=Plan(""), reviewed=(Plan("", steps=due.steps), None))
+    monkeypatch.setattr(review, "with_claimed_author", lambda plan, _: plan)
+    undo = UndoPlan(SimpleNamespace(plan_id="id", is_foreign=True)).plan(Snapshot())
+    assert (type(undo.refusal), len(undo.not_undone)) == (PartialFailure, 1)
 
 
 @pytest.mark.parametrize("is_of_state_files", [True, False])
