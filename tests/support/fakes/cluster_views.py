@@ -104,3 +104,13 @@ def backlog(word, *, name="fraud", member=MEMBER, age_ms=100_000, start=0, rates
 
 def starved_move(number):
     return RunningMoves([RunningMove(ReplicaMove(("orders", number), (1,), (2,), 1), starved="no data was copied")])
+
+
+def joined(first, *others):
+    """Return one backlog with the partitions of all."""
+    return first._replace(partitions=tuple(judged for one in (first, *others) for judged in one.partitions))
+
+
+def with_entry(group, **fields):
+    """Return the backlog with these fields in each partition."""
+    return group._replace(partitions=tuple((entry._replace(**fields), verdict) for entry, verdict in group.partitions))

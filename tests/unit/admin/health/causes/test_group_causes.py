@@ -17,8 +17,10 @@ from support.fakes.cluster_views import (
     backlog,
     causes,
     commands,
+    joined,
     labels,
     titles,
+    with_entry,
 )
 
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
@@ -284,10 +286,6 @@ def test_the_unread_sum_names_the_partitions_without_an_offset():
     assert "at least 1,000 records unread, plus 800 records in partitions without an offset" in cause["detail"]
 
 
-def with_entry(group, **fields):
-    return group._replace(partitions=tuple((entry._replace(**fields), verdict) for entry, verdict in group.partitions))
-
-
 def health_lines(found):
     return HEALTH.nested.headline(health_item(HealthReport(SOUND, []), [], found)).splitlines()
 
@@ -445,10 +443,6 @@ def test_the_text_says_until_when_a_watch_holds_back_the_message_about_a_new_gro
     assert held not in "\n".join(health_lines(causes(backlogs=[old])))
     [found] = causes(backlogs=[old._replace(young_for_s=400)])
     assert f"  {held} {iso_time(NOW_MS + 360_000)[:19]}Z" in health_lines([found])
-
-
-def joined(*backlogs):
-    return backlogs[0]._replace(partitions=tuple(judged for one in backlogs for judged in one.partitions))
 
 
 AT_NOW = Evidence(SOUND, [], NOW_MS)

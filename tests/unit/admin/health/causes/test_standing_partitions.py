@@ -1,7 +1,7 @@
 """What health makes of a group whose partitions have different verdicts."""
 
 import pytest
-from support.fakes.cluster_views import NOW_MS, SOUND, backlog
+from support.fakes.cluster_views import NOW_MS, SOUND, backlog, joined, with_entry
 
 from logctl.admin.health.causes import groups
 from logctl.admin.health.causes.backlog_wording import oldest_of, read_position, reset_remedy
@@ -13,16 +13,6 @@ EVIDENCE = Evidence(SOUND, [], NOW_MS)
 
 def stopped(**verdict):
     return backlog("stopped", member=None, **{"rates": (0.0, 0.0)} | verdict)
-
-
-def joined(first, *others):
-    """Return one backlog with the partitions of all."""
-    return first._replace(partitions=tuple(judged for one in (first, *others) for judged in one.partitions))
-
-
-def with_entry(one, **fields):
-    [(entry, verdict)] = one.partitions
-    return one._replace(partitions=((entry._replace(**fields), verdict),))
 
 
 @pytest.mark.parametrize(
