@@ -97,7 +97,7 @@ def test_a_format_decodes_without_a_filter(consume):
         ("t:1 --isolation read_committed", ""),
     ],
 )
-def test_one_warning_tells_of_shown_records_that_are_not_committed(consume, options, warning):
+def test_one_warning_names_the_shown_records_that_are_not_committed(consume, options, warning):
     printed = consume(options).err
     assert (printed.count("were read too"), warning in printed) == (bool(warning), True)
 

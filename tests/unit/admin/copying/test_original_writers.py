@@ -1,4 +1,4 @@
-"""The producers of the originals of dead letters, which tell twins from a record that has failed again."""
+"""The producers of the originals of dead letters, which distinguish twins from a record that has failed again."""
 
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs

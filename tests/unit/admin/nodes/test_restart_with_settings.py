@@ -88,5 +88,5 @@ def test_only_the_edited_settings_are_checked_for_a_nodes_engine(folder, monkeyp
 
 
 @pytest.mark.parametrize(("edit", "beginning"), [("5", f"store {MS}=5"), (None, f"remove {MS}")])
-def test_the_preview_tells_a_new_value_from_a_removal(folder, edit, beginning):
+def test_the_preview_distinguishes_a_new_value_from_a_removal(folder, edit, beginning):
     assert planned(folder, [], {MS: edit}).steps[0].sentence.startswith(beginning)

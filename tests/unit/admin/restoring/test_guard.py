@@ -1,4 +1,4 @@
-"""What a restore's guard does with the leftovers of a stopped run, and what it tells the operator."""
+"""What a restore's guard does with the leftovers of a stopped run, and what the guard warns of."""
 
 from types import SimpleNamespace
 from unittest.mock import Mock

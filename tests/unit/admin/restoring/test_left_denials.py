@@ -1,4 +1,4 @@
-"""A user who cannot remove the temporary ACLs of an unfinished restore is told who can, and how."""
+"""The refusal to remove the temporary ACLs of an unfinished restore has the command for an administrator."""
 
 from types import SimpleNamespace
 

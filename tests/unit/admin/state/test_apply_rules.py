@@ -96,7 +96,7 @@ def test_a_topic_that_is_closed_for_its_deletion_is_refused_with_the_command_tha
     assert not refused.value.hint
 
 
-def test_only_an_outdated_checkout_is_told_to_pull_after_a_refusal():
+def test_a_refusal_advises_no_pull_for_a_current_checkout():
     with pytest.raises(OperationFailed) as refused:
         state("topics: [{name: t, partitions: 1}]", last=LastApplied()).plan(seen(topic("t", 2)))
     assert not refused.value.hint

@@ -213,7 +213,7 @@ def test_a_plan_with_steps_warns_that_another_repository_applied_last(site, seco
     assert [one.kind for one in site.plan(write(B, "shop", topics)).state_files.consequences] == kinds
 
 
-def test_a_copy_outside_the_repository_is_told_how_to_take_over(site):
+def test_a_copy_outside_the_repository_gets_advice_to_take_over(site):
     clone("a", "shop")
     site.apply(write(A, "shop", ["t"]))
     [claim] = site.entries["topic/t"].claims()

@@ -118,7 +118,7 @@ def test_an_invalid_topic_file_in_a_subfolder_stops_a_removal(site, option):
         ({"strimzi_users": True}, False),
     ],
 )
-def test_a_removal_of_strimzi_users_knows_the_users_in_subfolders(site, options, is_known):
+def test_a_removal_of_strimzi_users_considers_the_users_in_subfolders(site, options, is_known):
     user = {"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "KafkaUser", "metadata": {"name": "web"}}
     write(A, "shop", ["t"]), Path("kafka/sub").mkdir()
     Path("kafka/sub/u.yaml").write_text(json.dumps(user | {"spec": {"authentication": {"type": "scram-sha-512"}}}))

@@ -160,7 +160,7 @@ def test_only_an_unrelated_detached_head_is_not_compared(monkeypatch, default, s
 
 
 @pytest.mark.parametrize(("output", "seconds"), [("1700000000\n", 1_700_000_000), (None, 0)])
-def test_a_commit_that_git_does_not_know_is_older_than_all_others(monkeypatch, output, seconds):
+def test_a_commit_that_the_repository_lacks_is_older_than_all_others(monkeypatch, output, seconds):
     monkeypatch.setattr(unmerged, "git_output", lambda *_: output)
     assert unmerged.commit_time_s(Path(), NEW) == seconds
 

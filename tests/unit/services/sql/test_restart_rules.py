@@ -453,7 +453,7 @@ def test_a_table_has_a_saved_state_only_with_a_checkpoint(monkeypatch, checkpoin
     assert not positions.has_saved_state(None, TOTALS._replace(engine="flink"), None)
 
 
-def test_a_restart_after_a_lost_source_without_offsets_is_told_to_compute_the_results_again(restart):
+def test_a_restart_after_a_lost_source_without_offsets_gets_advice_to_compute_the_results_again(restart):
     with pytest.raises(OperationFailed) as raised:
         restart(COPY, "committed", replaced=["sales"], mirrors=[mirror_of("sales", 9, True)])
     assert "topic trim billed --to-latest" in commands_in(raised.value.hint)
