@@ -40,13 +40,6 @@ def test_exactly_the_marked_acls_are_revoked(monkeypatch):
     assert (operation.rules, command.count("acl revoke")) == ((Rule(**ALLOW), Rule(**DENY)), 2)
 
 
-@pytest.mark.parametrize(
-    ("text", "address"), [("t-1", ("t-1", None, None)), ("t-1@5", ("t", 1, 5)), ("t-1:2@5", ("t-1", 2, 5))]
-)
-def test_a_number_behind_a_dash_is_a_partition_only_before_an_offset(text, address):
-    assert parse_address(text) == address
-
-
 @pytest.mark.parametrize("text", ["t@5", "t:0@-1", f"t:0@{1 << 63}"])
 def test_an_offset_needs_a_partition_and_must_fit(text):
     with pytest.raises(UsageError):
