@@ -7,7 +7,8 @@ otherwise *drift*, whichever tool made it and whether or not the file has change
 
 The first apply of a resource records all of its settings, declared or not, so it sees only edits, except for a
 shorter retention where `keeps_unrecorded` holds. From then on, a setting that the record lacks was not set. A resource
-that no apply has recorded and no file declares is drift.
+that no apply has recorded and no file declares is drift once the record has any apply, because a renamed owner looks
+like a new owner. Without any recorded apply it is an edit, so that a job that keeps no record deletes what files drop.
 
 An apply stores its values before its first step, with the values that it replaces as `unconfirmed`. After a kill, both
 count as applied. A successful apply drops the unconfirmed values.
@@ -68,6 +69,7 @@ class Comparison:
     ) -> None:
         self._last, self._resources, self._types, self._removals = last, resources, types, removals
         self._was_applied = was_applied
+        self._has_any_apply = was_applied or any(entry.owner for entry in last.entries.values())
         self._authors = last.authors and last.authors({compared.resource for compared in resources})
         self._drift: dict[Resource, dict[str, Difference]] = {}
         for compared in resources:
@@ -235,12 +237,12 @@ class Comparison:
         protect the present value."""
         is_stray = not compared.declared
         protects_records = self._last.keeps_unrecorded and _may_delete_records(difference)
-        if is_stray or protects_records:
+        if (is_stray and self._has_any_apply) or protects_records:
             return True
         has_recorded_apply = bool(entry and entry.owner) or self._was_applied
         if has_recorded_apply or not self._authors:
             return False
-        is_unmanaged = difference.declared is None and not compared.is_complete
+        is_unmanaged = difference.declared is None and not (is_stray or compared.is_complete)
         return not is_unmanaged and self._authors.is_earlier_hotfix(difference)
 
     def new_entries(self, kept: Collection[tuple[Resource, str]]) -> Iterator[Applied]:

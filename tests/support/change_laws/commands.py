@@ -60,7 +60,7 @@ EXAMPLES = (
     "topic create events --partitions 2 --replication-factor 2 --config retention.ms=7d",
     "topic clone orders orders-v2",
     "topic delete orders-v2 prices",
-    "state apply state.yaml --delete --on-drift revert",
+    "state apply state.yaml --delete",
 )
 """In this order, each command has something to do. Random runs vary the commands with ALTERNATIVES."""
 
@@ -124,7 +124,7 @@ ALTERNATIVES = (
     ("5000", "8192", "10"),
     ("--throttle 1GiB", "--throttle none", "--throttle auto"),
     ("--replace 1=3", "--replace 3=2", "--drain 2", "--balance replicas", "--leaders"),
-    ("state.yaml --delete --on-drift revert", "state.yaml --delete", "state.yaml"),
+    ("state.yaml --delete", "state.yaml"),
 )
 """Phrases that may replace each other. There are few names, so that changes collide, and some values are invalid."""
 

@@ -133,7 +133,8 @@ def test_a_stray_topic_can_be_drift_unless_its_deletion_has_begun(configs, resto
 @pytest.mark.parametrize(("checks_drift", "commands"), [(False, []), (True, ["apply --delete"])])
 def test_a_drift_check_lists_a_stray_topic_with_the_option_that_reaches_it(checks_drift, commands):
     text = "scope: {topics: ['*']}\ntopics: [{name: t}]"
-    apply = state(text, last=LastApplied(), checks_drift=checks_drift, on_drift="keep", command="apply")
+    last = applied(text, seen(topic("t")))
+    apply = state(text, last=last, checks_drift=checks_drift, on_drift="keep", command="apply")
     drift = apply.plan(seen(topic("t"), topic("stray"))).state_files.drift
     assert [(one.owner, one.apply_command) for one in drift] == [("a", command) for command in commands]
 

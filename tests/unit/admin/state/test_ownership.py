@@ -256,6 +256,12 @@ def test_what_no_apply_recorded_is_kept_also_for_a_new_owner(site):
     assert site.deleted == []
 
 
+def test_a_job_without_any_record_deletes_what_its_files_drop(site):
+    site.topics = {"t": {}, "dropped": {}}
+    site.apply(write(A, "shop", ["t"], scope={"topics": ["*"]}), deletes=True)
+    assert site.deleted == ["dropped"]
+
+
 def test_one_hotfix_is_reverted_and_the_other_is_kept(site):
     site.apply(write(A, "shop", {name: {RETENTION: "1"} for name in "ab"}))
     site.topics = {name: {RETENTION: "9"} for name in "ab"}

@@ -80,10 +80,11 @@ def test_the_advised_command_has_exactly_the_given_options(resolve, options, wor
 
 
 @pytest.mark.parametrize(("on_drift", "removed"), [(None, ["fix"]), ("keep", [])])
-def test_a_stray_connector_is_deleted_unless_drift_is_kept(resolve, monkeypatch, on_drift, removed):
+def test_a_stray_connector_is_deleted_unless_drift_is_kept(site, resolve, monkeypatch, on_drift, removed):
     def add_operations(operations, _, declared, **options):
         removed_names(operations.report, declared, "connectors", ["fix"])
 
+    site.apply(write(A, "shop", ["t"]))
     write(A, "shop", ["t"], connectors=[], scope={"connectors": ["*"]})
     fix_results(monkeypatch, imports, declaration=SimpleNamespace(add_operations=add_operations))
     state = resolve(APPLY._replace(delete=True, on_drift=on_drift))._replace(reopening=lambda _: "")

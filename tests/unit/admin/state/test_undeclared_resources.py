@@ -68,7 +68,8 @@ def test_a_connector_that_is_kept_as_drift_is_not_deleted(monkeypatch, declare, 
     fix_results(monkeypatch, imports, declaration=SimpleNamespace(add_operations=add_operations))
     apply, declared = APPLY._replace(on_drift="keep", reverts=reverts), declare(**SCOPE, connectors=[])
     operations = apply._services(session := offline_session(), declared)
-    keeping = apply._keeping_drift(session, declared, operations, LastApplied(), Ownership(declared, {}))
+    last = LastApplied({"topic/t": Applied("topic/t", owner="shop")})
+    keeping = apply._keeping_drift(session, declared, operations, last, Ownership(declared, {}))
     assert [name for _, name, _ in keeping.report.removed] == removed
 
 
