@@ -157,9 +157,10 @@ def test_a_join_pairs_records_from_before_and_after_a_failover(options: tuple[st
 
 
 def test_a_table_skips_the_results_that_a_lost_source_had_replaced(tmp_path: Path) -> None:
+    """`checked` has one partition, because results without a key go to any partition, and then have no order."""
     script = """
     CREATE OR REPLACE STREAM raw (amount INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON');
-    CREATE OR REPLACE STREAM sales WITH (KAFKA_TOPIC='checked') AS SELECT amount FROM raw;
+    CREATE OR REPLACE STREAM sales WITH (KAFKA_TOPIC='checked', PARTITIONS=1) AS SELECT amount FROM raw;
     """ + SCRIPT.partition(";")[2]
     with cluster_pair(tmp_path) as pair, SqlServiceProcess(tmp_path / "sql-source", pair.source.address):
         source, target = pair
