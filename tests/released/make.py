@@ -5,7 +5,7 @@
     python tests/released/make.py v0.2 ../released
 
 The folder of each release has a `write_data.py`, which lists the content of the archive. Its nodes listen on the ports
-9590 to 9625, and on those ports plus 10000.
+9590 to 9626, and on those ports plus 10000.
 
 For a checkout with a history, the file `commit` gets the last commit that changed `logctl/`. Tests find the release's
 source by that file, because a clone may have no tags.
