@@ -14,6 +14,10 @@ _OBJECTS_PER_COLLECTION = 20_000
 
 def main() -> int:
     """Run the command that the arguments name; answers the exit code."""
+    if sys.version_info < (3, 14):  # installers check this, but the single executable runs under any `python3`
+        print(f"error: logctl needs Python 3.14 or newer, and {sys.executable} is older", file=sys.stderr)
+        print(f"hint: name a newer Python, as in `python3.14 {sys.argv[0]}`", file=sys.stderr)
+        return 1
     try:
         if os.getpid() == 1:
             from logctl.common.system.init_process import fork_under_init

@@ -2,8 +2,8 @@
 #
 #   docker build -f packaging/Dockerfile --build-arg LOGCTL_BUILD_COMMIT=$(git rev-parse HEAD) -t logctl .
 #
-# BASE_IMAGE is a Debian image with Python 3.11 or newer as python3, and its module venv.
-ARG BASE_IMAGE=python:3.12-slim
+# BASE_IMAGE is a Debian image with Python 3.14 or newer as python3, and its module venv.
+ARG BASE_IMAGE=python:3.14-slim
 
 FROM ${BASE_IMAGE} AS build
 ARG LOGCTL_BUILD_COMMIT=""

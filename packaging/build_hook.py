@@ -56,7 +56,7 @@ def _of_checkout(root: Path) -> str:
     try:
         changes = _git(root, "status", "--porcelain", "--untracked-files=normal", "--", *SHIPPED)
         return _git(root, "rev-parse", "HEAD") + ("-dirty" if changes else "")
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return ""
 
 

@@ -19,7 +19,7 @@ import sys
 from collections.abc import Generator
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Final, TypeVar
+from typing import Final
 
 import pytest
 from hypothesis import HealthCheck, given, settings, strategies
@@ -140,10 +140,9 @@ def pytest_make_collect_report(
     return _fail_unexpected_skip(collector.config, (yield))
 
 
-Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
-
-
-def _fail_unexpected_skip(config: pytest.Config, report: Report) -> Report:
+def _fail_unexpected_skip[Report: (pytest.TestReport, pytest.CollectReport)](
+    config: pytest.Config, report: Report
+) -> Report:
     if report.skipped and config.getoption("--no-skips") and not hasattr(report, "wasxfail"):
         reason = str(report.longrepr[2]) if isinstance(report.longrepr, tuple) else str(report.longrepr)
         reason = reason.removeprefix("Skipped: ")

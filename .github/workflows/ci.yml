@@ -22,24 +22,28 @@ jobs:
       matrix:
         stage: [lint, quick, integration, interop]
     container:
-      image: debian:12 # .ci/run names Debian's packages, and the versions are pinned for its Python 3.11
+      image: python:3.14-bookworm # .ci/run names Debian's packages, and the versions are pinned for this Python
       options: --init --privileged # tests detach nodes, mount small volumes and create network namespaces
     steps:
-      - name: Install Git, Python and the system's tools
+      - name: Install the system's tools
         run: |
           apt-get update -qq
-          apt-get install -qq -y --no-install-recommends \
-            bzip2 ca-certificates curl git iproute2 procps python3 python3-venv
+          apt-get install -qq -y --no-install-recommends iproute2
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # tests/released runs earlier releases from the history
           persist-credentials: false
-      - name: Install micromamba, which installs SeaweedFS
+      - name: Install micromamba, with Java, Maven, Go and Node.js
         if: matrix.stage == 'interop'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - if: matrix.stage == 'interop'
+        run: |
+          micromamba create -q -y --prefix /opt/tools --override-channels -c conda-forge \
+            openjdk=25 maven=3.10 go-nocgo=1.27 nodejs=26
+          echo /opt/tools/bin >>"$GITHUB_PATH"
       - run: .ci/run ${{ matrix.stage }}
 
   other-systems:
@@ -56,7 +60,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.14"
+          python-version-file: .python-version
       - name: Install without a compiler
         run: python -m pip install -q --only-binary=":all:" ".[all]" pytest pytest-timeout
       - run: logctl --version

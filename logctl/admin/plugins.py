@@ -11,9 +11,8 @@ from collections.abc import Callable, Mapping
 from functools import cache
 from importlib import import_module
 from types import MappingProxyType, ModuleType
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
-_Record = TypeVar("_Record")
 _PACKAGE: Final = "logctl.services"
 SERVICES: Final = ["registry", "connect", "sql", "mirror", "backup", "exporter"]
 """The folders of the services. Health checks, flags and dashboard views follow this order."""
@@ -198,19 +197,19 @@ def load_module(name: str) -> ModuleType:
     return import_module(name, _PACKAGE)
 
 
-def declarations(module: str, record: type[_Record]) -> list[_Record]:
+def declarations[Record](module: str, record: type[Record]) -> list[Record]:
     """Import a module, and return its records of this class."""
     return [value for value in vars(load_module(module)).values() if isinstance(value, record)]
 
 
-def declaration(module: str, record: type[_Record]) -> _Record:
+def declaration[Record](module: str, record: type[Record]) -> Record:
     """Import a module, and return its only record of this class."""
     found = declarations(module, record)
     assert len(found) == 1, f"{module} must declare exactly one {record.__name__}"
     return found[0]
 
 
-def hooks(field: Callable[[Plugin], str], record: type[_Record]) -> list[_Record]:
+def hooks[Record](field: Callable[[Plugin], str], record: type[Record]) -> list[Record]:
     """Return the record of each service that names a module in this optional field."""
     return [declaration(module, record) for module in map(field, plugins()) if module]
 

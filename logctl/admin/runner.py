@@ -137,7 +137,7 @@ class ChangeRun:
             return GuardDecision(GuardVerdict.REFUSE, refusal.message, refusal.hint)
         return decision
 
-    def events(self, answer: Confirmation) -> Generator[Event, None, None]:
+    def events(self, answer: Confirmation) -> Generator[Event]:
         """Execute the steps and verify them, yielding what happens. Raises Declined when the answer does not confirm
         them, Cancelled after `cancel`, and otherwise as `execute`."""
         session = self.session

@@ -17,7 +17,7 @@ from logctl.admin.journal.reading import (
     may_be_shared,
     whole_journal,
 )
-from logctl.admin.journal.recorded_clusters import Record, records_of
+from logctl.admin.journal.recorded_clusters import JournalRecord, records_of
 from logctl.api.messages import Messages, hints_in_tracebacks
 from logctl.api.nouns.audit import AuditCommands
 from logctl.api.sessions import Sessions
@@ -81,7 +81,7 @@ def connection_journal(sessions: Sessions, local: History | None = None) -> Jour
         return local_journal_after(error, Messages().warn) if is_expected else Journal()
 
 
-def own_records(sessions: Sessions, records: Sequence[Record]) -> tuple[Record, ...]:
+def own_records[Record: JournalRecord](sessions: Sessions, records: Sequence[Record]) -> tuple[Record, ...]:
     """Return the changes or playbook runs of the connection's cluster."""
 
     def read_id() -> str | None:

@@ -6,7 +6,7 @@ import math
 import os
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager
-from typing import Self, TypeVar
+from typing import Self
 
 from logctl.admin.changes.arguments import VALUE_TYPES
 from logctl.admin.contexts.property_names import is_secret
@@ -28,8 +28,6 @@ from logctl.common.durations import parse_duration_s
 from logctl.common.errors import Cancelled, DeadlineExceeded, UsageError
 from logctl.common.system.waits import wait_interruptibly
 from logctl.security.secrets import Secret
-
-Value = TypeVar("Value")
 
 
 class Connection(Nouns):
@@ -70,7 +68,7 @@ class Connection(Nouns):
         with self._session_of(record) as session:
             return Plan(self._sessions, plan_resume(session, record, Origin("logctl audit resume")))
 
-    def wait_until(
+    def wait_until[Value](
         self, condition: Callable[[], Value | None], *, timeout: Duration, interval: Duration = "1s"
     ) -> Value:
         """Call `condition` until it returns a true value, and return that value.

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any
 
 from logctl.admin.playbooks.listings import PlaybookRunItem
 from logctl.common.errors import LogctlError, PartialFailure
 
-Row = TypeVar("Row")
 
-
-class Rows(list[Row]):
+class Rows[Row](list[Row]):
     """The result of a read: a list of the items that `-o json` prints.
 
     `ok` is False if the command's verdict is negative, as for an unhealthy cluster or a group that meets `fail_on`.

@@ -244,7 +244,7 @@ def _run(arguments: list[str]) -> int:
         return _invoke(arguments)
     except LogctlError as error:
         return _failed(arguments, error)
-    except (ReaderGone, OutputLost, KeyboardInterrupt):
+    except ReaderGone, OutputLost, KeyboardInterrupt:
         raise
     except Exception as error:
         if os.environ.get("LOGCTL_DEBUG") == "1":

@@ -7,7 +7,7 @@ are asked for again, for a few seconds. A broker that cannot be reached fails it
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.connection.client import Lost
 from logctl.client.connection.link import Address
@@ -16,7 +16,7 @@ from logctl.client.routing import Cluster, ClusterBroker, refusal, refusal_in
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
-from logctl.wire.schema import RequestMessage, ResponseT
+from logctl.wire.schema import Message, RequestMessage
 
 if TYPE_CHECKING:
     from logctl.client.positions import TopicPartition
@@ -31,8 +31,6 @@ GROUP, TRANSACTION = 0, 1
 COME_AGAIN: Final = frozenset(
     (errors.NOT_COORDINATOR, errors.COORDINATOR_NOT_AVAILABLE, errors.COORDINATOR_LOAD_IN_PROGRESS)
 )
-
-T = TypeVar("T")
 
 
 class GroupResult(NamedTuple):
@@ -92,7 +90,7 @@ class Coordinators:
         copy.of.update(self.of)
         return copy
 
-    def ask(
+    def ask[ResponseT: Message](
         self,
         groups: Iterable[str],
         request: Callable[[list[str]], RequestMessage[ResponseT]],
@@ -130,7 +128,7 @@ class Coordinators:
             pending = list(again)
         return answers
 
-    def _scatter(
+    def _scatter[ResponseT: Message](
         self,
         asked: dict[tuple[str, ...], tuple[Address, RequestMessage[ResponseT]]],
         read: Callable[[Sequence[str], ResponseT], Iterable[GroupResult]],
@@ -150,7 +148,7 @@ class Coordinators:
         for names, response in gathered.answers.items():
             yield from read(names, response)
 
-    def _asked(
+    def _asked[ResponseT: Message](
         self, groups: list[str], request: Callable[[list[str]], RequestMessage[ResponseT]], together: bool
     ) -> dict[tuple[str, ...], tuple[Address, RequestMessage[ResponseT]]]:
         """The requests to send, by the groups that each is about."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, overload
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster
@@ -22,10 +22,6 @@ if TYPE_CHECKING:
 
 _FEW_BROKERS: Final = 12
 """In a larger cluster, most connections that are opened ahead would stay unused."""
-
-A = TypeVar("A")
-B = TypeVar("B")
-C = TypeVar("C")
 
 
 class Reading:
@@ -85,7 +81,7 @@ def connect_ahead(cluster: Cluster) -> None:
             cluster.client.open_spare(broker.address)
 
 
-def all_together(cluster: Cluster, reads: Iterable[Callable[[], A]]) -> list[A]:
+def all_together[A](cluster: Cluster, reads: Iterable[Callable[[], A]]) -> list[A]:
     """Return the results of reads that do not depend on each other. Raises the error of the first read that fails."""
     functions = list(reads)
     if cluster.reading is None or len(functions) < 2:
@@ -96,9 +92,11 @@ def all_together(cluster: Cluster, reads: Iterable[Callable[[], A]]) -> list[A]:
 
 
 @overload
-def together(cluster: Cluster, a: Callable[[], A], b: Callable[[], B], /) -> tuple[A, B]: ...
+def together[A, B](cluster: Cluster, a: Callable[[], A], b: Callable[[], B], /) -> tuple[A, B]: ...
 @overload
-def together(cluster: Cluster, a: Callable[[], A], b: Callable[[], B], c: Callable[[], C], /) -> tuple[A, B, C]: ...
+def together[A, B, C](
+    cluster: Cluster, a: Callable[[], A], b: Callable[[], B], c: Callable[[], C], /
+) -> tuple[A, B, C]: ...
 def together(cluster: Cluster, /, *reads: Callable[[], Any]) -> tuple[Any, ...]:
     """Do the same as `all_together`, for reads with results of different types."""
     return tuple(all_together(cluster, reads))

@@ -24,7 +24,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from enum import Enum
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from logctl.client.connection.client import Client, ClosesAtRequest, Gathered, Lost
 from logctl.client.connection.dial import AdvertisedUnreachable
@@ -43,7 +43,7 @@ from logctl.common.errors import (
 )
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
-from logctl.wire.schema import Message, RequestMessage, ResponseT
+from logctl.wire.schema import Message, RequestMessage
 
 if TYPE_CHECKING:
     from logctl.client.reading import Reading
@@ -157,7 +157,7 @@ def _is_idempotent(request: Any) -> bool:
     return name in _IDEMPOTENT and (name != "DeleteTopics" or all(topic.name is None for topic in request.topics))
 
 
-class ChangeAnswer(NamedTuple, Generic[ResponseT]):
+class ChangeAnswer[ResponseT: Message](NamedTuple):
     """`may_be_repeated`: an earlier copy of the request may have been carried out."""
 
     response: ResponseT
@@ -221,7 +221,7 @@ class Cluster:
 
     # -- asking ------------------------------------------------------------------------------------------------------
 
-    def ask(
+    def ask[ResponseT: Message](
         self,
         request: RequestMessage[ResponseT],
         deadline: Deadline,
@@ -234,7 +234,7 @@ class Cluster:
         """
         return self.change(request, deadline, codes).response
 
-    def change(
+    def change[ResponseT: Message](
         self,
         request: RequestMessage[ResponseT],
         deadline: Deadline,
@@ -290,7 +290,7 @@ class Cluster:
         self._entrance = None
         self.refresh(deadline)
 
-    def _ask_responsive(self, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
+    def _ask_responsive[ResponseT: Message](self, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
         """Ask the broker that the request belongs to, and others when it is silent: every broker answers reads, and
         forwards what is the controller's. A change goes to one broker, over a connection that is ready."""
         places = self._places(request, deadline)
@@ -325,7 +325,7 @@ class Cluster:
         self.client.bootstrap.extend(known)
         return self.client.entrance(deadline)
 
-    def scatter(
+    def scatter[ResponseT: Message](
         self, requests: Mapping[int, RequestMessage[ResponseT]], deadline: Deadline
     ) -> Gathered[int, ResponseT]:
         """Ask several brokers by id at once; those that do not answer in time are named in `missing`."""
@@ -434,7 +434,9 @@ class Cluster:
         response = None if self.reading is None else self.reading.metadata_of(topics)
         return self.refresh(deadline, topics) if response is None else self._learn(response)
 
-    def _ask_each_entrance(self, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
+    def _ask_each_entrance[ResponseT: Message](
+        self, request: RequestMessage[ResponseT], deadline: Deadline
+    ) -> ResponseT:
         """Ask anew, and go on to the next bootstrap address while a broker closes the connection at the request."""
         bootstrap, attempts = self.client.bootstrap, len(self.client.bootstrap)
         while True:

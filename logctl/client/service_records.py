@@ -64,7 +64,7 @@ class ServiceFormat(NamedTuple):
                 self.fits(bytes(record.key or b""), None if record.value is None else bytes(record.value))
                 for record in records
             )
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return False
 
 
@@ -84,7 +84,7 @@ def _unpacked(data: bytes, codes: Mapping[str, str]) -> dict[str, Any]:
             [value] = struct.unpack_from(f">{code}", data, position)
             fields[name] = value.decode() if isinstance(value, bytes) else value
             position += struct.calcsize(f">{code}")
-    except (struct.error, UnicodeDecodeError):
+    except struct.error, UnicodeDecodeError:
         position = -1
     if position != len(data) or fields.get("version"):
         raise ValueError("the record does not have MirrorMaker's format")

@@ -87,5 +87,5 @@ def _text(folder: str, name: str) -> str:
     try:
         with open(os.path.join(folder, name), "rb") as file:
             return os.fsdecode(file.read()).strip()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""

@@ -60,7 +60,7 @@ class ProcessLog:
         try:
             self._stream.write(self._line(_timestamp(now), kind, message, facts))
             self._stream.flush()
-        except (OSError, ValueError):
+        except OSError, ValueError:
             pass  # the reader is gone, or the disk is full: the process goes on
 
 

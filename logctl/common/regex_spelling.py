@@ -61,7 +61,7 @@ def shell_spelling(expression: str) -> list[str] | None:
         for item in filter(None, items):
             is_shell = len(items) > 1 and ".*" not in item and not looks_like_regex(item)
             patterns += [item] if is_shell else _ExpressionReader(item).patterns()
-    except (_NoSpelling, RecursionError):
+    except _NoSpelling, RecursionError:
         return None
     return list(dict.fromkeys(filter(None, patterns))) or None
 

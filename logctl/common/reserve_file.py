@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from logctl.common.atomic_write import atomic_write
 from logctl.common.system.files import occupied_bytes, open_descriptor
@@ -26,8 +26,6 @@ FREE_SPACE_HINT: Final = (
 )
 _BLOCK_BYTES: Final = 4096
 _SMALL_WRITE_BYTES: Final = 64 << 10
-
-Result = TypeVar("Result")
 
 
 def reserved_bytes(log_dir: str) -> int:
@@ -53,7 +51,7 @@ def fill_reserve(log_dir: str, size_bytes: int) -> None:
             os.write(descriptor, bytes(min(size_bytes - position, 1 << 20)))
 
 
-def with_reserve(path: str | Path, size_bytes: int, write: Callable[[], Result]) -> Result:
+def with_reserve[Result](path: str | Path, size_bytes: int, write: Callable[[], Result]) -> Result:
     """Call `write`, which stores `size_bytes` at `path`. While space is lacking, release a part of a reserve file and
     call `write` again. Raises OSError."""
     piece_bytes = (size_bytes // _BLOCK_BYTES + 1) * _BLOCK_BYTES

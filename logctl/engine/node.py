@@ -377,5 +377,5 @@ def _raise_file_limit() -> None:
         try:
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
             return
-        except (ValueError, OSError):
+        except ValueError, OSError:
             wanted //= 2  # macOS has a maximum below its hard limit

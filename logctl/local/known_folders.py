@@ -52,7 +52,7 @@ def remembered() -> list[Path]:
     try:
         links = sorted((folders.state_home() / "folders").iterdir(), key=lambda link: -link.lstat().st_mtime)
         return [link.readlink() for link in links]
-    except (OSError, folders.NoHome):
+    except OSError, folders.NoHome:
         return []
 
 
@@ -60,7 +60,7 @@ def _is_own_data_folder(folder: Path) -> bool:
     try:
         names = (_OPTIONS, *(name for name, _ in _LAYOUTS))
         return is_own(folder.stat()) and any((folder / name).exists() for name in names)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 
@@ -68,7 +68,7 @@ def nodes_of(folder: Path) -> list[LocalNode]:
     """Empty for a folder that cannot be read."""
     try:
         return local_nodes.nodes_in(folder)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
 
 

@@ -95,7 +95,7 @@ def load_layout(folder: Path) -> ClusterLayout | None:
         return ClusterLayout(
             document["cluster_id"], tuple(_member(one) for one in document["nodes"]), document.get("growing", False)
         )
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as problem:
         raise _unreadable(path, problem) from None

@@ -101,7 +101,7 @@ def is_same_path(first: Path, second: Path) -> bool:
     """Return whether both paths name the same existing folder."""
     try:
         return first.samefile(second)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 
@@ -139,7 +139,7 @@ def memory_bytes(pid: int) -> int | None:
     try:
         pages = int(Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1])
         return pages * os.sysconf("SC_PAGE_SIZE")
-    except (OSError, ValueError, IndexError):
+    except OSError, ValueError, IndexError:
         kib = _ps(pid, "rss=").strip()
         return int(kib) * 1024 if kib.isdecimal() else None
 
@@ -264,7 +264,7 @@ def read_properties(path: Path) -> dict[str, str]:
     """`name=value` lines of a file that a node wrote; empty when it cannot be read."""
     try:
         lines = path.read_text(encoding="utf-8").splitlines()
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return {}
     pairs = (line.partition("=") for line in lines if line and line[0] not in "#!")
     return {name.strip(): value.strip() for name, _, value in pairs}
@@ -273,7 +273,7 @@ def read_properties(path: Path) -> dict[str, str]:
 def _description(log_dir: Path) -> LocalNode | None:
     try:
         return LocalNode(**json.loads((log_dir / DESCRIPTION).read_text(encoding="utf-8")))
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return None
 
 

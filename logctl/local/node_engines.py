@@ -51,7 +51,7 @@ def read_document(path: Path) -> dict[str, Any]:
     """The JSON object in a file; empty if the file is missing or damaged."""
     try:
         document = json.loads(path.read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return document if isinstance(document, dict) else {}
 
@@ -77,7 +77,7 @@ def load_engines(folder: Path) -> NodeEngines:
         if not {document["engine"], *exceptions.values()}.issubset(ENGINES):
             raise ValueError("unknown engine")
         return NodeEngines(document["engine"], exceptions, document["kafka_version"], document["kafka_home"])
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return NodeEngines(engine_of(folder))
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as problem:
         cause = f"the JSON field {problem} is missing" if isinstance(problem, KeyError) else problem

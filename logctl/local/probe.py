@@ -24,7 +24,7 @@ def answers(address: str, timeout_s: float, *, has_tls: bool = False) -> bool:
             if not 6 <= size <= _ANSWER_BYTES_MAX:
                 return False
             correlation_id, error_code = struct.unpack(">ih", _exactly(sock, size)[:6])
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return False
     return (correlation_id, error_code) == (1, 0)
 

@@ -34,7 +34,7 @@ def read_launch(name: str) -> StoredLaunch | None:
     try:
         fields = json.loads((service_folder(name) / _FILE).read_text(encoding="utf-8"))
         return StoredLaunch(**{key: fields[key] for key in StoredLaunch._fields if key in fields})
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return None
 
 

@@ -93,7 +93,7 @@ def all_services() -> list[LocalService]:
     """The services that run, have died or have failed to start, by name."""
     try:
         names = sorted(path.name for path in services_home().iterdir() if _NAME.fullmatch(path.name))
-    except (OSError, folders.NoHome):
+    except OSError, folders.NoHome:
         return []
     return [service for name in names if (service := find_service(name))]
 
@@ -113,7 +113,7 @@ def _read_description(path: Path) -> LocalService | None:
     try:
         fields = json.loads(path.read_text(encoding="utf-8"))
         return LocalService(**{key: fields[key] for key in LocalService._fields if key in fields})
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return None
 
 
@@ -121,7 +121,7 @@ def remembered_services(cluster_id: str | None) -> list[LocalService]:
     """A description for each kind and identity that was ever ready for the cluster. States and pids are outdated."""
     try:
         paths = [] if cluster_id is None else sorted(_cluster_folder(cluster_id).glob("*.json"))
-    except (OSError, folders.NoHome):
+    except OSError, folders.NoHome:
         return []
     return [service for path in paths if (service := _read_description(path))]
 
@@ -217,7 +217,7 @@ def _process_handle(pid: int) -> Iterator[int | None]:
     """A descriptor that keeps naming this process when the id is given to another; None where the system has none."""
     try:
         handle = os.pidfd_open(pid)
-    except (AttributeError, OSError):
+    except AttributeError, OSError:
         handle = None
     try:
         yield handle

@@ -117,7 +117,7 @@ def load(folder: Path) -> StartOptions:
             _with_node_principal(_texts(said["settings"])),
             {int(node_id): _texts(own) for node_id, own in said["nodes"].items()},
         )
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return _of_older_version(folder)
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as problem:
         raise OperationFailed(
@@ -134,7 +134,7 @@ def _of_older_version(folder: Path) -> StartOptions:
         said = json.loads((folder / APACHE_FOLDER / APACHE_MEMORY).read_text(encoding="utf-8"))
         if said["engine"] == "apache":
             return StartOptions(heap=said["heap"], settings=_texts(said["settings"]))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+    except OSError, ValueError, KeyError, TypeError, AttributeError:
         pass
     return StartOptions()
 

@@ -36,7 +36,7 @@ def stored_topics(log_dir: Path, node_id: int) -> StoredTopics:
 
     try:
         image = peek_image(RealDisk(), str(log_dir))
-    except (LogctlError, OSError):
+    except LogctlError, OSError:
         return StoredTopics()
     configs = {name: image.topic_configs(name) for name in sorted(image.topics)}
     return StoredTopics(configs, {**image.broker_configs(None), **image.broker_configs(node_id)})

@@ -65,5 +65,5 @@ def _path() -> Path:
 def _known() -> dict[str, dict[str, str]]:
     try:
         return {folder: dict(mounts) for folder, mounts in json.loads(_path().read_text(encoding="utf-8")).items()}
-    except (OSError, ValueError, TypeError, AttributeError, folders.NoHome):
+    except OSError, ValueError, TypeError, AttributeError, folders.NoHome:
         return {}

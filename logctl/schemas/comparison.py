@@ -9,7 +9,7 @@ because they may rest on that assumption. Failures are final, so the work is pol
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Hashable, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 MAX_STEPS = 100_000
 MAX_DIFFERENCES = 50
@@ -27,8 +27,8 @@ class Mismatch(NamedTuple):
 READER = "\0reader"
 WRITER = "\0writer"
 
-Pair: TypeAlias = tuple[Hashable, Hashable]
-Steps: TypeAlias = Generator[Pair | int, Sequence[Mismatch], list[Mismatch]]
+type Pair = tuple[Hashable, Hashable]
+type Steps = Generator[Pair | int, Sequence[Mismatch], list[Mismatch]]
 """A rule at work. It yields a number to account for work of its own, in steps."""
 
 TOO_COMPLEX = Mismatch(

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from logctl.schemas.comparison import MAX_STEPS, READER, TOO_COMPLEX, WRITER, Mismatch
 from logctl.schemas.json_text import quoted
 from logctl.schemas.schema import shortened
-
-_Type = TypeVar("_Type")
 
 _MAX_PATH_LENGTH: Final = 1000
 _CONNECT, _DEBEZIUM = "org.apache.kafka.connect.data.", "io.debezium.time."
@@ -72,11 +70,11 @@ def bare_name(name: str) -> str:
     return name.replace("_", "").casefold()
 
 
-def value_changes(
-    new: _Type,
-    old: _Type,
-    inner: Callable[[_Type, _Type], Iterable[tuple[str, _Type, _Type]]],
-    rule: Callable[[str, _Type, _Type], Iterable[Mismatch]],
+def value_changes[Type](
+    new: Type,
+    old: Type,
+    inner: Callable[[Type, Type], Iterable[tuple[str, Type, Type]]],
+    rule: Callable[[str, Type, Type], Iterable[Mismatch]],
 ) -> Iterator[Mismatch]:
     """Apply the rule once to each pair of types, with the pair's shortest path. `inner` gives the pairs within a pair,
     each with its part of the path."""

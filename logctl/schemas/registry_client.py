@@ -122,7 +122,7 @@ class SchemaRegistryClient:
         found = self._find("GET", path, subject=context_of(subject), format=serialized and "serialized")
         try:
             return None if found is None else SchemaSource.from_body(found)
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             raise self._malformed() from None
 
     def guid(self, schema_id: int) -> str | None:
@@ -301,7 +301,7 @@ class SchemaRegistryClient:
         registries have no such status."""
         try:
             status = self._call("GET", "/v1/logctl/status")
-        except (OperationFailed, AccessDenied):
+        except OperationFailed, AccessDenied:
             return None, []
         if not isinstance(status, dict):
             return None, []
@@ -366,7 +366,7 @@ class SchemaRegistryClient:
         try:
             source = SchemaSource.from_body(found)
             return RegisteredVersion(_text(found["subject"]), int(found["version"]), int(found["id"]), source)
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             raise self._malformed() from None
 
 

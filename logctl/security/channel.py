@@ -176,7 +176,7 @@ class TlsChannel(Channel):
         self.write_waits_for_read = False
         try:
             return self._tls.recv_into(into)
-        except (self._want_read, self._want_write):
+        except self._want_read, self._want_write:
             raise BlockingIOError from None
 
     def send(self, parts: Sequence[memoryview]) -> int:
@@ -195,7 +195,7 @@ class TlsChannel(Channel):
     def ended(self) -> bool:
         try:
             return self._tls.recv(1) is not None  # the end, or a byte that answers nothing
-        except (self._want_read, self._want_write):
+        except self._want_read, self._want_write:
             return False
         except OSError:
             return True

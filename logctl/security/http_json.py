@@ -200,7 +200,7 @@ class JsonService:
             raise OperationFailed(f"{service} redirects ({status} {reason})", hint)
         try:
             response = JsonResponse(status, reason, json.loads(data) if data.strip() else None, allowed)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             if status < 300:
                 raise OperationFailed(f"the response of {service} is not JSON", "check the URL") from None
             response = JsonResponse(status, reason, None, allowed)

@@ -28,7 +28,7 @@ def parse_proxy_url(text: str) -> ProxyUrl:
     try:
         parts = urlsplit(text.strip())
         default_port, port = _DEFAULT_PORTS[parts.scheme], parts.port
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise invalid from None
     if parts.password is not None:
         raise UsageError(

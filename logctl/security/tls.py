@@ -123,7 +123,7 @@ def identity_pem(settings: TlsSettings) -> tuple[bytes, bytes]:
     password = secret.reveal().encode() if secret and b"ENCRYPTED" in pem else None
     try:
         key = serialization.load_pem_private_key(pem, password)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise UsageError(f"{_where(store)}: the private key cannot be loaded", "check ssl.key.password") from None
     encoding, form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8
     return chain, key.private_bytes(encoding, form, serialization.NoEncryption())

@@ -41,7 +41,7 @@ def explain(error: ssl.SSLError, place: str, host: str, *, identified: bool, gre
     reason = error.reason or ""
     if "ALERT" in reason:
         return _alert(reason, place, identified)
-    if isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError):  # the latter in early releases of Python 3.11
+    if isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError):
         return hung_up(place)
     if greeting.startswith(b"HTTP"):
         return Unreachable(f"{place}: the server speaks HTTP, not TLS", "use the port of a Kafka listener")

@@ -94,7 +94,7 @@ def decode_event(value: bytes) -> SegmentEvent | None:
             segment = _segment(partition, value, end)
             return partition, segment.segment_id, 0, segment
         return partition, value[end : end + 16], value[_behind_bytes(value, end + _OF_UPDATE.size)], None
-    except (IndexError, StructError, UnicodeDecodeError):
+    except IndexError, StructError, UnicodeDecodeError:
         raise MalformedMessage("the remote log metadata record is truncated") from None
 
 

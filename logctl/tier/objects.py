@@ -154,7 +154,7 @@ def read_manifest(store: ObjectStore, key: str) -> Manifest:
                 "logctl's broker engine",
             )
         manifest = _manifest_in(document)
-    except (ValueError, OverflowError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, OverflowError, LookupError, TypeError, AttributeError, RecursionError:
         raise damaged(store, key, "it is not a segment manifest") from None
     if key_of(manifest.segment, MANIFEST) != key:
         raise damaged(store, key, "it describes another segment")

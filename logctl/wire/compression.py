@@ -142,7 +142,7 @@ def lz4_blocks_into(data: memoryview, target: memoryview) -> int | None:
             if is_stored:
                 room[: len(block)] = block
             size += len(block) if is_stored else cramjam.lz4.decompress_block_into(block, room, len(room))
-    except (_UnusualFrame, cramjam.DecompressionError):
+    except _UnusualFrame, cramjam.DecompressionError:
         return None
     return size
 
@@ -155,7 +155,7 @@ def _decompress_lz4_blocks(data: memoryview, limit_bytes: int) -> memoryview | N
             target += block if is_stored else scratch[: cramjam.lz4.decompress_block_into(block, scratch, len(scratch))]
             if len(target) > limit_bytes:
                 return None
-    except (_UnusualFrame, cramjam.DecompressionError):
+    except _UnusualFrame, cramjam.DecompressionError:
         return None
     return memoryview(target)
 

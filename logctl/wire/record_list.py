@@ -37,7 +37,7 @@ def read_records(batch: Buffer) -> list[Record]:
         try:
             if len(data) <= _COPIED_MAX_BYTES and (records := _valid_records(header, data)):
                 return records
-        except (IndexError, InvalidRecord):
+        except IndexError, InvalidRecord:
             pass
         del data
     return list(unchecked_records(batch, header))

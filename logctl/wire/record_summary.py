@@ -25,7 +25,7 @@ def summarize_records(batch: Buffer, header: BatchHeader) -> RecordSummary:
     data = compression.decompress(header.compression, memoryview(batch)[HEADER_BYTES : header.length])
     try:
         keyless, stored_deltas, end = _skim(b"".join((data, bytes(_RECORD_HEAD.size))), header.count)
-    except (IndexError, OverflowError, struct.error):
+    except IndexError, OverflowError, struct.error:
         raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete") from None
     if end != len(data):
         raise InvalidRecord(f"The batch's record count, {header.count}, does not match its {len(data)} bytes of data")

@@ -24,7 +24,7 @@ names only the fields that differ.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Generic, NamedTuple, Self, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, Self
 
 from logctl.wire.field_table import NEW_LIST, NEW_STRUCT, UNSET, Array, Field, Fixed, Sized, StructType, Type
 from logctl.wire.primitives import ZERO_UUID, Buffer
@@ -197,10 +197,7 @@ class Message(Struct):
         return self.writer(version)(self)
 
 
-ResponseT = TypeVar("ResponseT", bound=Message, covariant=True)
-
-
-class RequestMessage(Message, Generic[ResponseT]):
+class RequestMessage[ResponseT: Message](Message):
     """A message that a broker answers. The type argument gives mypy the class of the response."""
 
     def __class_getitem__(cls, response: object) -> type[Self]:

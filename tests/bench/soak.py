@@ -55,7 +55,7 @@ def read_journal(path: Path | None) -> dict[Case, Outcome]:
         return {}
     try:
         return {Case(*case): Outcome(*outcome) for case, outcome in map(json.loads, path.read_text().splitlines())}
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         sys.exit(f"{path} is not the journal of a soak; name another file")
 
 

@@ -96,7 +96,6 @@ class Opened:
 def unpack(release: str, folder: Path) -> None:
     """Settings, contexts, services and client properties hold absolute paths, which are pointed at the folder."""
     with tarfile.open(Path(__file__).with_name(release) / "data.tar.xz") as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
         # The filter refuses links to absolute paths. They are the links to data folders, which a start writes again.
         archive.extractall(folder, [entry for entry in archive if not entry.issym()])
     for pattern in WITH_PATHS:

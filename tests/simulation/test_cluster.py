@@ -84,6 +84,6 @@ def test_a_bug_planted_into_a_cluster_is_found(plant: Plant, monkeypatch: pytest
     for seed in range(first_seed, first_seed + ATTEMPTS):
         try:
             SimulatedCluster(seed).run(0.5)
-        except (AssertionError, DiskFault, WireError):
+        except AssertionError, DiskFault, WireError:
             return
     pytest.fail(f"{ATTEMPTS} seeds from {first_seed} on did not find it")

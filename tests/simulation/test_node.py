@@ -69,7 +69,7 @@ def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -
         world = SingleNodeSimulation(seed)
         try:
             world.run(100)
-        except (AssertionError, DiskFault, WireError):
+        except AssertionError, DiskFault, WireError:
             return
     pytest.fail(f"{ATTEMPTS} seeds from {first_seed} on did not find it")
 

@@ -33,7 +33,6 @@ from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from itertools import pairwise
-from typing import TypeVar
 
 Partition = tuple[str, int]
 
@@ -189,11 +188,7 @@ def _went_back(sends: Sequence[Send]) -> Iterable[Anomaly]:
                 yield Anomaly("went-back", f"{_named(send)} got offset {send.offset} after {highest} was acknowledged")
 
 
-Key = TypeVar("Key", bound=Hashable)
-Member = TypeVar("Member")
-
-
-def _grouped(pairs: Iterable[tuple[Key, Member]]) -> Iterable[tuple[Key, list[Member]]]:
+def _grouped[Key: Hashable, Member](pairs: Iterable[tuple[Key, Member]]) -> Iterable[tuple[Key, list[Member]]]:
     groups: dict[Key, list[Member]] = defaultdict(list)
     for key, member in pairs:
         groups[key].append(member)

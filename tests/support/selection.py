@@ -197,7 +197,7 @@ def pytest_runtest_setup() -> None:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     yield
     if _started_programs and not _may_start_processes(item):
         pytest.fail(f"the test started {_started_programs[0]}: move the test to tests/integration", pytrace=False)

@@ -6,15 +6,13 @@ import ast
 import gc
 from functools import cache
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 import pytest
 
 ROOT: Final = Path(__file__).parents[2]
 IN_ONE_WORKER: Final = pytest.mark.xdist_group("syntax trees")
 """The mark of the files that read the trees: parsing takes seconds in each worker."""
-
-Node = TypeVar("Node", bound=ast.AST)
 
 
 @cache
@@ -29,7 +27,7 @@ def syntax_trees() -> dict[str, ast.Module]:
         gc.enable()
 
 
-def nodes_of(*classes: type[Node]) -> list[tuple[str, Node]]:
+def nodes_of[Node: ast.AST](*classes: type[Node]) -> list[tuple[str, Node]]:
     """Return each node of exactly these classes with the path of its file: `nodes_of(ast.Call)`."""
     return [entry for node_class in classes for entry in _nodes_by_class().get(node_class, [])]
 

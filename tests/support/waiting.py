@@ -4,9 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
-
-Value = TypeVar("Value")
 
 
 def wait_until(
@@ -24,7 +21,7 @@ def wait_until(
         before_cpu_s = time.thread_time()
 
 
-def settles(look: Callable[[], Value], wanted: Value, timeout_s: float = 20.0) -> None:
+def settles[Value](look: Callable[[], Value], wanted: Value, timeout_s: float = 20.0) -> None:
     """Poll until `look()` returns `wanted`. After the timeout fail with the last value."""
     seen = None
 

@@ -84,9 +84,9 @@ def windows_user(folder: Path) -> Iterator[WindowsUser]:
 def _install_python(folder: Path) -> None:
     """Install the interpreter, pip and logctl's dependencies."""
     conda = ["--quiet", "--yes", "--platform", "win-64", "--override-channels", "--channel", "conda-forge"]
-    subprocess.run(["micromamba", "create", *conda, "--prefix", folder, "python=3.11"], check=True)
+    subprocess.run(["micromamba", "create", *conda, "--prefix", folder, "python=3.14"], check=True)
     shutil.rmtree(folder / "lib", ignore_errors=True)  # pip in the layout of Linux, which Wine would take for "Lib"
-    wheels = ["--python-platform", "windows", "--python-version", "3.11", "--only-binary", ":all:"]
+    wheels = ["--python-platform", "windows", "--python-version", "3.14", "--only-binary", ":all:"]
     wanted = ["pip", "-r", "pyproject.toml", "--extra", "all", "-c", ".ci/constraints.txt"]
     target = folder / "Lib" / "site-packages"
     subprocess.run([*_UV, "pip", "install", "--target", target, *wheels, *wanted], cwd=ROOT, check=True)

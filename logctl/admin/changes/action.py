@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any, Final
 
 from logctl.admin.changes.effect import StepEffects, TopicChange
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.resource_kinds import find_action
 from logctl.admin.contexts.session import Session
-
-_Arguments = TypeVar("_Arguments")
-_Result_co = TypeVar("_Result_co", bound=Outcomes | RunningAction, covariant=True)
 
 
 @dataclass(eq=False)
@@ -44,7 +41,9 @@ class ActionFacts:
     shared_name: str = ""
     """The name in a shared journal, for a new kind: release 0.6.0 skips a plan with an action of an unknown kind."""
 
-    def __call__(self, function: Callable[[Session, _Arguments, bool], _Result_co]) -> Action[_Arguments, _Result_co]:
+    def __call__[Arguments, Result: Outcomes | RunningAction](
+        self, function: Callable[[Session, Arguments, bool], Result]
+    ) -> Action[Arguments, Result]:
         return Action(self, function)
 
     @property
@@ -54,16 +53,17 @@ class ActionFacts:
         return self.words or f"{verb} {noun}"
 
 
-class Action(Generic[_Arguments, _Result_co]):
+class Action[Arguments, Result: Outcomes | RunningAction]:
     """Carries out the steps that an operation plans as `Step(function.name, ...)`.
 
     The arguments are a TypedDict. A key that a later release adds is NotRequired, because stored plans lack it.
     """
 
-    def __init__(self, facts: ActionFacts, function: Callable[[Session, _Arguments, bool], _Result_co]) -> None:
-        self.name, self.facts, self.function = facts.name, facts, function
+    def __init__(self, facts: ActionFacts, function: Callable[[Session, Arguments, bool], Result]) -> None:
+        self.name, self.facts = facts.name, facts
+        self.function: Final = function
 
-    def __call__(self, session: Session, arguments: _Arguments, dry: bool) -> _Result_co:
+    def __call__(self, session: Session, arguments: Arguments, dry: bool) -> Result:
         """Do the step, or with `dry` only have the cluster check the step."""
         return self.function(session, arguments, dry)
 

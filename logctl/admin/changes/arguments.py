@@ -62,7 +62,7 @@ class ValueType(NamedTuple):
         """Convert the value of the argument `name` to this type. Raises UsageError."""
         try:
             return self.convert(given)
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             shown = "the value" if self.hidden else f"the value {given!r}"
             raise UsageError(f"{name}: {shown} is not {self.expected}", hint) from None
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from enum import IntEnum
 from types import MappingProxyType
-from typing import Annotated, Any, Final, NamedTuple, TypedDict, TypeVar
+from typing import Annotated, Any, Final, NamedTuple, TypedDict
 
-_Estimator = TypeVar("_Estimator")
 NOTES_ONLY: Final[set[object]] = set()
 NOT_VALIDATED: Final = "not-validated"
 BROKER_LOAD: Final = "broker-load"
@@ -86,7 +85,7 @@ def consequences_cell(entries: Iterable[ListedConsequence]) -> str | None:
     return "; ".join(texts) or None
 
 
-def notes_only(assess: _Estimator) -> _Estimator:
+def notes_only[Estimator](assess: Estimator) -> Estimator:
     """Mark an estimator that never warns. It is not called for a change without a preview."""
     NOTES_ONLY.add(assess)
     return assess

@@ -183,7 +183,7 @@ def execute(
     health_checks: HealthChecks,
     recorder: Recorder | None = None,
     left: Remaining | None = None,
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """Carry out the plan, or what is `left` of it, yielding events. `health_checks` evaluates the steps' gates.
 
     Raises OperationFailed or PartialFailure when the cluster refused (some of) it, Declined when a gate is closed or
@@ -262,7 +262,7 @@ class _Run:
         self._halt: LogctlError | None = None
         """Why no further step is begun."""
 
-    def events(self) -> Generator[Event, None, None]:
+    def events(self) -> Generator[Event]:
         """Yield the events of the run, and record what remains. An exception of the reader, such as HandedOver, is
         passed on to the running step."""
         events = self._events()
@@ -279,7 +279,7 @@ class _Run:
                 else:
                     event = next(events)
 
-    def _events(self) -> Generator[Event, None, None]:
+    def _events(self) -> Generator[Event]:
         self._recorder.planned()
         try:
             yield PlanBegun(self._recorder.plan_id, len(self._left.steps))

@@ -32,7 +32,7 @@ from functools import cached_property
 from importlib import import_module
 from inspect import getdoc
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
@@ -46,7 +46,6 @@ if TYPE_CHECKING:
     Build = Callable[..., Operation | Unresolved]
 
 Restrictions = tuple[str | tuple[str, ...], ...]
-_Entry = TypeVar("_Entry", bound="CatalogueEntry")
 
 _CATALOGUE: Final = "logctl.admin.catalogue"
 _LISTED_FIRST: Final = (
@@ -209,7 +208,7 @@ def _noun_of(module: str) -> str:
     return next(declared, module.rpartition(".")[2])
 
 
-def entries_of(noun: str, kind: type[_Entry]) -> dict[str, _Entry]:
+def entries_of[Entry: CatalogueEntry](noun: str, kind: type[Entry]) -> dict[str, Entry]:
     """Return the changes or the reads of a noun, by verb."""
     return {entry.verb: entry for entry in vars(module_of(noun)).values() if isinstance(entry, kind)}
 

@@ -255,7 +255,7 @@ def moves(cluster: Cluster, deadline: Deadline) -> dict[tuple[str, int], Partiti
         return None
     try:
         return under_way(cluster, None, deadline)
-    except (NotOffered, AccessDenied):
+    except NotOffered, AccessDenied:
         return None
 
 
@@ -272,7 +272,7 @@ def moves_if_lagging(cluster: Cluster, partitions: Iterable[Partition], deadline
         return {}
     try:
         return moves(cluster, deadline.at_most(min(_MOVES_TIMEOUT_S, deadline.left_s / 2)))
-    except (Unreachable, DeadlineExceeded, OperationFailed):
+    except Unreachable, DeadlineExceeded, OperationFailed:
         return None
 
 
@@ -432,7 +432,11 @@ def _updated(before: Topic, described: Any) -> Topic:
         else _partition_from(entry)
         for known, entry in zip(before.partitions, entries, strict=True)
     ]
-    return before if all(map(is_, partitions, before.partitions)) else before._replace(partitions=tuple(partitions))
+    return (
+        before
+        if all(map(is_, partitions, before.partitions, strict=False))
+        else before._replace(partitions=tuple(partitions))
+    )
 
 
 def _partition_from(entry: Any) -> Partition:

@@ -101,7 +101,7 @@ def search_replicas(session: Session, topic: str, is_key: KeyTest) -> KeySearchR
                     result.unread[replica] = state
                 else:
                     result.replicas[replica] = _search(session, replica, span, is_key)
-            except (AccessDenied, Cancelled, UsageError):
+            except AccessDenied, Cancelled, UsageError:
                 raise
             except LogctlError as error:
                 result.unread[replica] = f"not readable ({error.message})"

@@ -236,7 +236,7 @@ def _save(before: Contexts, after: Contexts, place: Path) -> None:
     try:
         text = with_changes(text, old, new)
         is_right = _parsed(text, place) == _parsed(yaml.safe_dump(new), place)
-    except (ValueError, UsageError):
+    except ValueError, UsageError:
         is_right = False
     if not is_right:
         hint = "edit the file by hand; the entry may be shared through a YAML anchor"

@@ -156,7 +156,7 @@ def _url(kind: ServiceKind, url: str) -> str:
         default_port = {"http": 80, "https": 443}[parts.scheme]
         host = parts.netloc.lower().removesuffix(f":{default_port}")
         is_valid = parts.hostname and parts.port != 0 and not parts.query and not parts.fragment
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise invalid from None
     if not (is_valid and url.isascii() and url.isprintable()) or " " in url:
         raise invalid

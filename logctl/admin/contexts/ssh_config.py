@@ -292,5 +292,5 @@ def _local_user() -> str:
 
     try:
         return getuser()
-    except (KeyError, OSError):  # a container's user may have no name
+    except KeyError, OSError:  # a container's user may have no name
         return ""

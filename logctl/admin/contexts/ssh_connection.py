@@ -98,7 +98,7 @@ class SshConnection:
         ends_s = time.monotonic() + timeout_s
         try:
             return self._transport.open_channel("direct-tcpip", (host, port), ("127.0.0.1", 0), timeout=timeout_s)
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self._transport.close()  # paramiko's thread may not have noticed the end yet
         except paramiko.SSHException as error:
             if getattr(error, "code", None) == paramiko.OPEN_FAILED_ADMINISTRATIVELY_PROHIBITED:

@@ -38,7 +38,7 @@ def read_progress(copy: RecordCopy) -> CopyProgress | None:
     """Return the progress, or None if the copy has not begun on this machine. Raises OperationFailed."""
     try:
         return CopyProgress(**json.loads(_path(copy).read_bytes()))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except (OSError, ValueError, TypeError) as error:
         hint = "delete the file to go on; records may then be copied again"

@@ -9,7 +9,7 @@ The site's rules judge the same effects, and `estimates.py` adds figures to them
 from __future__ import annotations
 
 from functools import cache
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.effect import Effect, StepContext, on_each
@@ -24,8 +24,6 @@ from logctl.admin.plugins import RuledAction, plugins
 if TYPE_CHECKING:
     from logctl.admin.changes.topic_transition import TopicTransition
     from logctl.admin.effects.forecast import TopicForecast
-
-_Step = TypeVar("_Step", Step, Undo)
 
 
 def assess(plan: Plan, session: Session, wants: SnapshotRequest, seen: Snapshot) -> Plan:
@@ -73,7 +71,7 @@ def with_effects(plan: Plan, read: Observe, forecast: TopicForecast | None) -> P
     return plan._replace(steps=tuple(steps), warnings=warnings, effects=tuple(effects), transitions=tuple(transitions))
 
 
-def _rated(step: _Step, context: StepContext) -> tuple[_Step, list[Effect]]:
+def _rated[StepT: (Step, Undo)](step: StepT, context: StepContext) -> tuple[StepT, list[Effect]]:
     """Return the step with its risk, and its effects. A machine's or a service's step keeps the planner's risk,
     unless the defaults that the step gives to topics have a higher risk."""
     if ruled := _ruled_actions().get(step.action):

@@ -195,7 +195,7 @@ def deletion_by_limits(
     cluster, deadline = session.cluster, session.deadline
     try:
         settings, sizes, segment_bytes = _logs(cluster, topic, deadline)
-    except (AccessDenied, NotOffered):
+    except AccessDenied, NotOffered:
         if "retention.bytes" in limits:
             raise
         return _deletion_by_time(session, topic, limits["retention.ms"], positions)

@@ -47,7 +47,7 @@ class FaultList:
         """A fault inside is kept, and ends only what is inside."""
         try:
             yield
-        except (InvalidPlaybook, CelNotInstalled):
+        except InvalidPlaybook, CelNotInstalled:
             raise
         except UsageError as fault:
             self.faults.append(fault)

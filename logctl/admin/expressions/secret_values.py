@@ -7,12 +7,11 @@ the words of a command, and in the arguments that a change hides, so they cannot
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN, Secret
 
-Result = TypeVar("Result")
 SECRET_PLACES: Final = (
     "use a playbook's secrets only in conditions, in `run`, as a user's `password`, and as the value of a secret "
     "setting, such as ssl.key.password"
@@ -28,7 +27,7 @@ def secrets_in(value: Any) -> Iterator[str]:
             yield from secrets_in(inner)
 
 
-def evaluate(
+def evaluate[Result](
     expression: Callable[[Mapping[str, Any]], Result], names: Iterable[str], values: Mapping[str, Any]
 ) -> Result:
     """Evaluate an expression that reads `names`. Raises OperationFailed, without quoting a secret."""

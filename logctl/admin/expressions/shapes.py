@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from functools import cache, reduce
 from types import NoneType, UnionType
-from typing import Final, Literal, TypeAlias, Union, get_args, get_origin, get_type_hints, is_typeddict
+from typing import Final, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
 
 from logctl.security.secrets import Secret
 
-Shape: TypeAlias = "str | list[Shape] | dict[str, Shape] | None"
+type Shape = "str | list[Shape] | dict[str, Shape] | None"
 """TEXT, NUMBER or BOOLEAN; a list with the shape of its entries; a table of fields; None if unknown or mixed."""
 TEXT: Final = "text"
 NUMBER: Final = "a number"

@@ -10,7 +10,7 @@ import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.sharing_mark import is_shared
@@ -34,10 +34,7 @@ class Declaration(Protocol):
     def _asdict(self) -> dict[str, Any]: ...
 
 
-DeclarationT = TypeVar("DeclarationT", bound=Declaration)
-
-
-class StoredDeclaration(NamedTuple, Generic[DeclarationT]):
+class StoredDeclaration[DeclarationT: Declaration](NamedTuple):
     """`by`: the author of a shared declaration; None for a local declaration."""
 
     declaration: DeclarationT
@@ -48,7 +45,7 @@ class StoredDeclaration(NamedTuple, Generic[DeclarationT]):
         return {**self.declaration._asdict(), "scope": "local" if self.by is None else "cluster", "by": self.by}
 
 
-class DeclarationStore(Generic[DeclarationT]):
+class DeclarationStore[DeclarationT: Declaration]:
     """The declarations of one kind. `plural` names the kind and its file. `parse` makes a declaration of a stored
     entry, and raises ValueError, TypeError or KeyError for a damaged entry. Stores with the same `outage_name` share
     one warning."""
@@ -200,7 +197,7 @@ class DeclarationStore(Generic[DeclarationT]):
                 cluster_id: {entry.name: entry for entry in map(self._parse, entries)}
                 for cluster_id, entries in json.loads(path.read_bytes()).items()
             }
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return {}
         except (OSError, ValueError, TypeError, KeyError, AttributeError) as error:
             reason = error.strerror if isinstance(error, OSError) else "the file is damaged"

@@ -376,6 +376,6 @@ def _add_entry(records: dict[str, JournalledPlan], entry: Mapping[str, Any]) -> 
             return True  # this machine has continued a plan that only its shared cluster has
         else:
             records[plan_id].add(entry)
-    except (LookupError, TypeError, ValueError, AttributeError):
+    except LookupError, TypeError, ValueError, AttributeError:
         return False
     return isinstance(records[plan_id].document, Mapping)

@@ -76,7 +76,7 @@ def _period_ms(since: str | None, until: str | None) -> range:
 def _ran_within(record: JournalledPlan, period_ms: range) -> bool:
     try:
         first_ms, last_ms = (datetime.fromisoformat(at).timestamp() * 1000 for at in (record.at, record.changed_at))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return False
     return first_ms <= period_ms.stop and (record.running or last_ms >= period_ms.start)
 

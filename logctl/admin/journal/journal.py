@@ -345,7 +345,7 @@ def _encoded(number: int, width: int) -> str:
 def _read(line: bytes) -> dict[str, Any] | None:
     try:
         entry = json.loads(line)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     whole = isinstance(entry, dict) and isinstance(entry.get("id"), str) and isinstance(entry.get("event"), str)
     return entry if whole else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from logctl.admin.contexts.contexts import load, routed_contexts
 from logctl.admin.contexts.target import ClusterTarget, RecordedCluster
@@ -21,10 +21,9 @@ class JournalRecord(RecordedCluster, Protocol):
     def is_foreign(self) -> bool: ...
 
 
-Record = TypeVar("Record", bound=JournalRecord)
-
-
-def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callable[[], str | None]) -> list[Record]:
+def records_of[Record: JournalRecord](
+    records: Sequence[Record], target: ClusterTarget, read_id: Callable[[], str | None]
+) -> list[Record]:
     """Return the records of the cluster that the target's address or context names.
 
     The cluster may be down, so its id comes from the context, or from the newest record with that context or address.

@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from weakref import WeakKeyDictionary
 
 from logctl.admin.journal.team_topics import MAX_PARTS, PART_BYTES, PATIENCE_S, TEAM_TOPICS, discover_in
@@ -41,7 +41,6 @@ _MOVED: Final = frozenset(
     ("NOT_LEADER_OR_FOLLOWER", "UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "FENCED_LEADER_EPOCH")
 )
 
-_T = TypeVar("_T")
 _KeyAndValue = tuple[bytes, bytes | None]
 
 
@@ -67,7 +66,7 @@ class DocumentTable:
         count = next(reversed(parts), (0, 0))[1]
         try:
             document = json.loads(b"".join(parts[number, count] for number in range(1, count + 1)))
-        except (KeyError, ValueError, RecursionError):
+        except KeyError, ValueError, RecursionError:
             return None
         return document if isinstance(document, dict) else None
 
@@ -182,9 +181,9 @@ def table_of(cluster: Cluster, place: TopicPartition) -> DocumentTable:
     return tables[place]
 
 
-def _with_leader(
-    cluster: Cluster, place: TopicPartition, request: Callable[[Deadline], _T], limit: Deadline | None = None
-) -> _T:
+def _with_leader[T](
+    cluster: Cluster, place: TopicPartition, request: Callable[[Deadline], T], limit: Deadline | None = None
+) -> T:
     """Make a request, and follow the partition's leader if that has moved. Raises LogctlError."""
     deadline, backoff = limit or Deadline(PATIENCE_S), Backoff()
     silent = _by_cluster.setdefault(cluster, _ClusterTables()).silent

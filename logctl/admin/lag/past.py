@@ -134,7 +134,7 @@ def _earlier_samples(evidence: LagEvidence, past: GroupPast) -> list[OffsetSampl
         if (at_s := evidence.time_s(at_ms)) < first.at_s:
             pairs = zip(places, first.committed, strict=True)
             committed = offset_array([past.log.committed_at(place, at_ms, offset) for place, offset in pairs])
-            ends = array("q", map(min, (column[number] for column in columns), first.ends))
+            ends = array("q", map(min, (column[number] for column in columns), first.ends, strict=False))
             samples.append(OffsetSample(at_s, committed, ends, ends))
     return samples
 

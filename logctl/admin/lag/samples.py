@@ -44,7 +44,7 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
         rows = (row._replace(skipped=recent.get(row[:2], (0, 0))[1]) for row in evidence.lag.partitions)
         evidence.lag, evidence.losses = lag._replace(partitions=tuple(rows)), recent
     samples = evidence.samples
-    keeps_up = all(map(ge, samples[-1].committed, samples[-4:][0].ends))
+    keeps_up = all(map(ge, samples[-1].committed, samples[-4:][0].ends, strict=False))
     thin(samples, PAST_S, is_calm=keeps_up and not any(sample.is_rebalancing for sample in samples[-4:]))
 
 

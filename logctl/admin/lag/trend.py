@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import pairwise, takewhile
 from operator import lt
-from typing import Final, Literal, NamedTuple, Protocol, TypeVar
+from typing import Final, Literal, NamedTuple, Protocol
 
 TREND_S: Final = 75.0
 """How long a lag must grow, or stay, to be a fault."""
@@ -37,9 +37,6 @@ class _Timed(Protocol):
     def at_s(self) -> float: ...
 
 
-_Sample = TypeVar("_Sample", bound=_Timed)
-
-
 class LagPoint(NamedTuple):
     """The sums of a consumer's committed offsets and end offsets in one sample."""
 
@@ -52,7 +49,7 @@ class LagPoint(NamedTuple):
         return max(0, self.end - self.committed)
 
 
-def thin(samples: list[_Sample], span_s: float, *, is_calm: bool = False) -> None:
+def thin[Sample: _Timed](samples: list[Sample], span_s: float, *, is_calm: bool = False) -> None:
     """Drop the samples that are older than the span, and more if there are too many. Recent samples stay dense.
     `is_calm`: the group keeps up. With the long steps of a large cluster, few samples then cover its trend."""
     now_s = samples[-1].at_s
@@ -66,7 +63,7 @@ def thin(samples: list[_Sample], span_s: float, *, is_calm: bool = False) -> Non
         del samples[1 + gaps.index(min(gaps))]
 
 
-def latest_until(samples: Sequence[_Sample], at_s: float) -> _Sample:
+def latest_until[Sample: _Timed](samples: Sequence[Sample], at_s: float) -> Sample:
     """Return the latest sample up to that time, or else the first sample."""
     for sample in reversed(samples):
         if sample.at_s <= at_s:
@@ -88,7 +85,7 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
     if steps and (was_slow or _is_written_steadily(points, span_s)):
         lags = [step.lag for step in steps]
         growth, written = last.lag - lags[0], last.end - steps[0].end
-        rises = all(map(lt, lags, lags[1:])) and lags[-2] - lags[0] >= growth / 10  # not by one pause
+        rises = all(map(lt, lags, lags[1:], strict=False)) and lags[-2] - lags[0] >= growth / 10  # not by one pause
         if growth >= _FEWEST_RECORDS and (was_slow or rises):
             return "falling-behind"
         if growth < -_CHANCE[True] * written:

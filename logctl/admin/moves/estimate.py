@@ -46,7 +46,7 @@ class CopyHistory:
     def add(self, at_s: float, copied_bytes: int, total_bytes: int) -> None:
         if self._looks and (total_bytes < self._looks[-1].total_bytes or copied_bytes < self._looks[-1].copied_bytes):
             # Retention or compaction has shrunk a log. Shift the older looks, so that only this interval is lost.
-            step_s, copied, total = map(sub, (at_s, copied_bytes, total_bytes), self._looks.pop())
+            step_s, copied, total = map(sub, (at_s, copied_bytes, total_bytes), self._looks.pop(), strict=False)
             self._looks = deque(
                 _Sizes(look.at_s + step_s, look.copied_bytes + copied, look.total_bytes + total) for look in self._looks
             )

@@ -217,7 +217,7 @@ def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) ->
     return {_resource(place, broker): refused.get(place) for place in wanted}
 
 
-def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event, None, None]:
+def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event]:
     """Wait until the replicas are in their directories. The deadline counts while no byte arrives."""
     backoff, history, last = Backoff(), CopyHistory(), Progressed("replica", 0, len(wanted))
     while last.done < len(wanted):
@@ -230,7 +230,7 @@ def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> G
         try:
             found = describe_log_dirs(cluster, deadline, [broker], by_topic(wanted))
             deleted = deleted_partitions(cluster, wanted.keys() - _paths(found.found).keys(), deadline)
-        except (Unreachable, DeadlineExceeded):
+        except Unreachable, DeadlineExceeded:
             continue
         there = [one for log_dir, one in found.replicas() if wanted.get((one.topic, one.partition)) == log_dir.path]
         done, copied = len(deleted) + sum(not one.is_future for one in there), sum(one.size_bytes for one in there)

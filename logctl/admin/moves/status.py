@@ -176,7 +176,7 @@ def _is_moving(cluster: Cluster, deadline: Deadline) -> bool:
     """Return whether a partition is moving, or the cluster does not list its reassignments to this user."""
     try:
         return bool(under_way(cluster, None, deadline))
-    except (AccessDenied, OperationFailed):
+    except AccessDenied, OperationFailed:
         return True
 
 

@@ -188,7 +188,7 @@ class _WaveRun:
             try:
                 seen = monitor.look(self._cluster, self._deadline, self._open)
                 self._settle(self._open - {one.rest.place for one in seen.moves})
-            except (Unreachable, DeadlineExceeded):
+            except Unreachable, DeadlineExceeded:
                 continue
             progress = self._progress(seen, total)
             if (progress.done, progress.done_bytes) != (last.done, last.done_bytes):

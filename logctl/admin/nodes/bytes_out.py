@@ -60,7 +60,7 @@ class ReadMeter:
                     if not patience.expired:
                         sampled[broker] = sampled_bytes(view.cluster_id, broker)
                         counters[broker] = _scrape(cluster.client.route, *self._addresses[broker], view.cluster_id)
-                except (OSError, HTTPException, LogctlError):
+                except OSError, HTTPException, LogctlError:
                     del self._addresses[broker]
         return self.take(view, counters, sampled)
 

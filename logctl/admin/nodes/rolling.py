@@ -272,7 +272,7 @@ def wait_until_safe(cluster: Cluster, node_id: int, deadline: Deadline, verb: st
 
 def roll_node(
     cluster: Cluster, node_id: int, service: NodeService, options: RollingOptions, deadline: Deadline
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     """Raises Declined before the stop, and OperationFailed or DeadlineExceeded for a node that does not come back."""
     patience = Deadline(options.timeout_s or deadline.timeout_s, whole=deadline)
     try:
@@ -330,7 +330,7 @@ class _Rejoin:
         }
         self._is_broker = self.address is not None or bool(self.partitions)
 
-    def wait(self, service: NodeService, deadline: Deadline) -> Generator[Event, None, None]:
+    def wait(self, service: NodeService, deadline: Deadline) -> Generator[Event]:
         """The deadline is renewed whenever more replicas are in sync."""
         backoff, best, total = Backoff(), 0, len(self.partitions)
         while True:

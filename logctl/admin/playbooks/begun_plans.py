@@ -28,7 +28,7 @@ def taken_up(
         return None
     try:
         run = resumed_run(session, plan, Origin(command, resumes=plan.plan_id))
-    except (OnlyListed, UsageError):
+    except OnlyListed, UsageError:
         return None
     compacts = any(step["action"].startswith("compaction.") for step in plan.document.get("steps", ()))
     if (plan.moves_replicas or compacts) and plan.remaining and plan.outcome == PARTLY and not run.plan.steps:

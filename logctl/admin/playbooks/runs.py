@@ -202,7 +202,7 @@ def read_runs(journal: Journal) -> PlaybookRuns:
                 records[entry["id"]] = PlaybookRecord(entry["id"], entry, journal)
             else:
                 records[entry["id"]].add(entry)
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             continue
     for record in records.values():
         record.running = record.outcome is None and journal.is_running(record.run_id)

@@ -85,7 +85,7 @@ def _obstacle(
     try:
         seen = variables.with_rows(kind, with_time(session))
         return seen.obstacle(kind, with_time(session)), seen
-    except (Unreachable, DeadlineExceeded):
+    except Unreachable, DeadlineExceeded:
         if not kind.deadline_s or (kind.query is not None and patience.expired):
             raise
         return "no complete answer from the cluster", variables

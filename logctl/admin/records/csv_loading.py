@@ -220,7 +220,7 @@ def _exact_fields(cell: str, shown: dict[str, str], line: int) -> dict[str, Any]
             expected["headers"] = headers_cell(exact["headers"], null)
         if "json" in exact:
             exact["json"] = list(exact["json"])
-    except (AttributeError, KeyError, TypeError):
+    except AttributeError, KeyError, TypeError:
         raise UsageError(f"line {line}: the cell of {EXACT_TITLE!r} is not as logctl writes it") from None
     if changed := [name for name in expected if expected[name] != shown[name]]:
         raise UsageError(

@@ -78,7 +78,7 @@ class PayloadDecoder:
         if self._schemas is not None and len(data) <= PAGE_BYTES and self.has_schema(data):
             try:
                 return _compact(self._schemas.readable(data))[:length]
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 pass
         start = data[:length]
         if is_text(data, length):
@@ -130,7 +130,7 @@ class PayloadDecoder:
         if data[:64].lstrip()[:1] in (b"{", b"[") and len(data) <= PAGE_BYTES:
             try:
                 return DecodedPayload("json", _laid_out(data))
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 pass
         return DecodedPayload("text", _text(data), _cut(data, "text"))
 

@@ -119,7 +119,7 @@ def headers_text(headers: Headers) -> str | None:
     text = "\n".join(_header_line(name, value) for name, value in headers)
     try:
         is_exact = as_text(text.encode(), TEXT) is not None and parse_headers(text) == tuple(headers)
-    except (UsageError, UnicodeError):
+    except UsageError, UnicodeError:
         return None
     return text if is_exact else None
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.wording import join_names
 from logctl.admin.records.placement_rule import ChangedKey
@@ -23,7 +23,6 @@ _PREFIX_BYTES: Final = 5
 _UNDECODED_START: Final = b'"\\u0000'
 """How a JSON string begins that holds a schema id."""
 _MASKED_HINT: Final = 'a mask is a string; in the file, replace "***" with a harmless value of the field\'s type'
-_Sent = TypeVar("_Sent", Record, NewRecord)
 
 
 class SchemaChoice(NamedTuple):
@@ -84,7 +83,7 @@ class PayloadEncoder:
         schema = self.schema if avro_codec is None else self.schema._replace(codec=avro_codec)
         return schema.encode(document, self.message or message)
 
-    def encoded(self, record: _Sent, part: str, message: str = "") -> _Sent:
+    def encoded[Sent: (Record, NewRecord)](self, record: Sent, part: str, message: str = "") -> Sent:
         """Return the record with its 'key' or 'value' encoded. The schema id stands either in the prefix or in a
         header, never in both. Raises as `encode`."""
         data, header = self.encode(getattr(record, part), message), None

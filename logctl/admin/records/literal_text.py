@@ -81,7 +81,7 @@ def decoded_texts(data: bytes, decoder: PayloadDecoder) -> Iterator[str]:
             yield json.dumps(decoder.structure(data), ensure_ascii=False)
         except SchemaUnavailable:
             raise
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return
 
 

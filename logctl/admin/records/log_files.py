@@ -15,7 +15,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, check_size, read_file
@@ -42,7 +42,7 @@ _SNAPSHOT_PREFIX: Final = struct.Struct(">hI")
 _LENGTH: Final = struct.Struct(">i")
 _SNAPSHOT_VERSION: Final = 1
 
-StoredRecord: TypeAlias = Record
+type StoredRecord = Record
 
 
 class StoredBatch(NamedTuple):

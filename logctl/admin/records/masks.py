@@ -93,7 +93,7 @@ def _masked_texts(stored: bytes | None, shown: bytes | None, structure: Callable
     def values(data: bytes) -> set[str]:
         try:
             document = structure(data) if len(data) <= _SEARCHED_BYTES_MAX else None
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return {bytes(data).decode(errors="replace")}
         found = (holder[key] for holder, key in _EVERY_VALUE.places([document]))
         return {str(value) for value in found if not isinstance(value, dict | list | bool | None)}
@@ -176,7 +176,7 @@ def _in_part(data: bytes, paths: list[JsonPath], structure: Callable[[bytes], An
         else:
             document, count = _replaced(structure(data), paths)
         return exact_json.compact(document).encode("utf-8", "backslashreplace") if count else data
-    except (ValueError, RecursionError, TypeError):
+    except ValueError, RecursionError, TypeError:
         return MASK.encode()
 
 

@@ -37,7 +37,7 @@ def _fraction_text(number: float, code: str) -> str:
 def _packed(code: str, number: float) -> bytes | None:
     try:
         return struct.pack(code, number)
-    except (struct.error, OverflowError):
+    except struct.error, OverflowError:
         return None
 
 

@@ -191,7 +191,7 @@ class RecordReading:
                 self.schemas.readable(described)
             except SchemaUnavailable as error:
                 raise error.cause from None
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 continue
 
     @property

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
@@ -13,19 +13,17 @@ if TYPE_CHECKING:
     from logctl.schemas.registry_client import SchemaRegistryClient
     from logctl.security.http_json import JsonService
 
-_Answer = TypeVar("_Answer")
 
-
-def look_up(
-    find: Callable[[], JsonService | None], question: Callable[[SchemaRegistryClient], _Answer], wait_s: float
-) -> tuple[_Answer | None, str]:
+def look_up[Answer](
+    find: Callable[[], JsonService | None], question: Callable[[SchemaRegistryClient], Answer], wait_s: float
+) -> tuple[Answer | None, str]:
     """Return the answer of the registry that `find` returns, or None and the reason why there is no answer.
 
     A thread asks, because a deadline limits neither name resolution nor a login. The thread closes the service.
     """
-    results: list[tuple[_Answer | None, str]] = []
+    results: list[tuple[Answer | None, str]] = []
 
-    def ask() -> tuple[_Answer | None, str]:
+    def ask() -> tuple[Answer | None, str]:
         if (service := find()) is None:
             return None, "no schema registry is known; --registry URL names the target's registry"
         from logctl.schemas.registry_client import SchemaRegistryClient

@@ -245,7 +245,7 @@ def _outcomes(term: FieldTerm) -> Callable[[list[Any]], Any]:
     def outcome(value: Any) -> int:
         try:
             return _HOLDS if value is not MISSING and holds(value) else _FAILS
-        except (Unexamined, RecursionError):
+        except Unexamined, RecursionError:
             return _UNEXAMINED
 
     def outcomes(values: list[Any]) -> Any:

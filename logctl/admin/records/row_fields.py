@@ -76,7 +76,7 @@ class FieldParser:
         while len(documents) < len(wanted):
             try:
                 documents.extend(remaining)  # keeps the documents before an error
-            except (ValueError, RecursionError, msgspec.DecodeError):
+            except ValueError, RecursionError, msgspec.DecodeError:
                 is_undecided[wanted[len(documents)]] = True
                 documents.append(None)
         if len(wanted) < rows.count:

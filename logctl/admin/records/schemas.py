@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 from uuid import UUID
 
 from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes, MaskedPayload
@@ -32,7 +32,6 @@ _HEADER_BYTES: Final = 5
 _ERROR_KEPT_S: Final = 30.0
 _SCHEMAS_KEPT: Final = 256
 _NO_ID: Final = "the record key or value does not begin with a schema id"
-_Found = TypeVar("_Found")
 
 
 class SchemaUnavailable(ValueError):
@@ -134,7 +133,7 @@ class RecordSchemas:
         encoding. Raises ValueError with the reason."""
         return self._with_codec(data, partial(decoded_json, avro_json))
 
-    def _with_codec(self, data: bytes, use: Callable[[Codec, bytes, int | None], _Found]) -> _Found:
+    def _with_codec[Found](self, data: bytes, use: Callable[[Codec, bytes, int | None], Found]) -> Found:
         """Data without an id header may begin with a zero byte by chance, so the file also gets its turn. Raises
         AmbiguousData if both fit."""
         schema, payload = identified(data)
@@ -185,9 +184,9 @@ class RecordSchemas:
         """Return None if the registry has no guids. Raises as `of_id`."""
         return self._fetched(self._guids, schema_id, _guid_of_id)
 
-    def _fetched(
-        self, cache: dict[Any, _Found], key: Any, request: Callable[[SchemaRegistryClient, Any], _Found]
-    ) -> _Found:
+    def _fetched[Found](
+        self, cache: dict[Any, Found], key: Any, request: Callable[[SchemaRegistryClient, Any], Found]
+    ) -> Found:
         with suppress(KeyError):
             return cache[key]
         with self._lock:
@@ -248,7 +247,7 @@ class RecordSchemas:
             codec.warn_of(registered.schema.java_messages, lambda effect: self._warn(f"{lead}: {effect}; {remedy}"))
         return registered
 
-    def _ask(self, request: Callable[[SchemaRegistryClient], _Found]) -> _Found:
+    def _ask[Found](self, request: Callable[[SchemaRegistryClient], Found]) -> Found:
         from logctl.schemas.registry_client import SchemaRegistryClient
 
         if self._service is None:
@@ -277,7 +276,7 @@ def decodes(codec: Codec, payload: bytes) -> bool:
     """Return whether the payload fits the codec's schema."""
     try:
         codec.decode(payload)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True
 

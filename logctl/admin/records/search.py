@@ -369,7 +369,7 @@ def _identical(operand: str) -> Callable[[Any], bool]:
     """An operand that is no JSON stands for a string."""
     try:
         wanted = json.loads(operand)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         wanted = operand
     exact = _exact_number(operand)
 
@@ -441,7 +441,7 @@ def _time_ms(value: Any, name: str) -> float:
     try:
         moment = datetime.fromisoformat(value)
         return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp() * 1000
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         raise Unexamined(f"{name} is not a time in ISO 8601, or a number since 1970") from None
 
 

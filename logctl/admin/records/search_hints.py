@@ -61,7 +61,7 @@ def _object_hint(text: str) -> str:
     """Return advice to search by fields if the text is a JSON object."""
     try:
         document = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return ""
     if not isinstance(document, dict) or not document:
         return ""

@@ -455,7 +455,7 @@ def _structure(text: str) -> Any:
 
     try:
         found = exact_json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return found if isinstance(found, dict | list) else text
 

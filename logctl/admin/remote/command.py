@@ -116,13 +116,13 @@ class _Conversation:
             if channel.exit_status == -1 and not self._connection.is_open:
                 raise self._broken()
             return channel.exit_status if channel.exit_status >= 0 else 255
-        except (paramiko.SSHException, EOFError, OSError):
+        except paramiko.SSHException, EOFError, OSError:
             self._refuse_when_over()
             raise self._broken() from None
         finally:
             try:
                 channel.close()
-            except (paramiko.SSHException, EOFError, OSError):
+            except paramiko.SSHException, EOFError, OSError:
                 pass  # the connection has gone, and why is told already
 
     def _listen(self, channel: paramiko.Channel) -> None:

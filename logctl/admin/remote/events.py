@@ -74,7 +74,7 @@ class RemoteFailed(NamedTuple):
 RemoteEvent = RemoteOutput | RemoteProgress | RemoteDone | RemoteKey | RemoteFailed
 
 
-def last_event(events: Generator[RemoteEvent, None, None]) -> RemoteDone:
+def last_event(events: Generator[RemoteEvent]) -> RemoteDone:
     """Return the end of a command on one machine. Raises what failed."""
     for event in events:
         if isinstance(event, RemoteFailed):

@@ -66,7 +66,7 @@ def build_from(digest: str, files: Mapping[str, str]) -> ExecutableBuild:
         limits = tuple((name, int(highest)) for name, (_, highest) in ranges.items())
         kinds = tuple(kind for kind in ("share", "streams") if f"{kind}.version" in carried)
         return ExecutableBuild(digest, build, limits, kinds)
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return ExecutableBuild(digest, build)
 
 

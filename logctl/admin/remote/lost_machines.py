@@ -40,7 +40,7 @@ def lost_among(session: Session, hosts: Mapping[str, RemoteHost], failures: Mapp
     session.deadline.renew()
     try:
         members = rolling_facts(session.cluster, session.deadline).members
-    except (Unreachable, DeadlineExceeded, AccessDenied):
+    except Unreachable, DeadlineExceeded, AccessDenied:
         return set()
     return lost_machines(session, hosts, failures, members)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Generator, Mapping, Sequence
-from typing import Any, Final, NotRequired, TypedDict, TypeVar
+from typing import Any, Final, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
@@ -27,7 +27,6 @@ from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.local.secured_folder import ADMIN
 
 _SETUP_TIMEOUT_S: Final = 300.0
-_Answer = TypeVar("_Answer")
 
 
 KEEP_FILES: Final = """
@@ -240,18 +239,18 @@ def query_machine(nodes: RemoteNodes, host: RemoteHost, words: Sequence[str], de
     return _answer_of(last_event(events), host)
 
 
-def query_machines(
+def query_machines[Answer](
     nodes: RemoteNodes,
     words: Mapping[str, tuple[str, ...]],
-    parse: Callable[[dict[str, Any], RemoteHost], _Answer],
+    parse: Callable[[dict[str, Any], RemoteHost], Answer],
     label: str,
-) -> tuple[dict[str, _Answer], dict[str, LogctlError]]:
+) -> tuple[dict[str, Answer], dict[str, LogctlError]]:
     """Do `query_machine` with the words of each named machine; machines with the same words run in parallel. Return
     the parsed answers in the given order, and the failures."""
     groups: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
     for name, arguments in words.items():
         groups.setdefault((nodes.hosts[name].sudo, arguments), []).append(name)
-    answers: dict[str, _Answer] = {}
+    answers: dict[str, Answer] = {}
     failures: dict[str, LogctlError] = {}
     for (sudo, arguments), names in groups.items():
         for event in nodes.run(names, ["python3", "-c", *arguments], sudo=sudo, label=label):
@@ -269,7 +268,7 @@ def query_machines(
 def _answer_of(done: RemoteDone, host: RemoteHost) -> dict[str, Any]:
     """Return the JSON that a Python script has printed. Raises OperationFailed."""
     if done.code == 127:
-        raise OperationFailed(f"{done.host} has no python3", "install Python 3.11 or newer on the machine")
+        raise OperationFailed(f"{done.host} has no python3", "install Python 3.14 or newer on the machine")
     refuse_failure(done, "cannot inspect the node's files")
     if done.cut:
         raise OperationFailed(
@@ -427,7 +426,7 @@ def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -
 
 def _write_executable(
     nodes: RemoteNodes, host: RemoteHost, data: bytes, arguments: InstallArguments, deadline: Deadline
-) -> Generator[Event, None, None]:
+) -> Generator[Event]:
     name, places, sudo = host.name, places_of(host), host.sudo
     mode = None if (arguments.get("previous") or {}).get("executable") else 0o755
     for event in nodes.upload([name], data, places.executable, mode=mode, sudo=sudo, timeout_s=_SETUP_TIMEOUT_S):

@@ -146,7 +146,7 @@ class RemoteNodes:
 
     # -- what can be done --------------------------------------------------------------------------------------------
 
-    def host_keys(self, hosts: Iterable[str] | None) -> Generator[RemoteEvent, None, None]:
+    def host_keys(self, hosts: Iterable[str] | None) -> Generator[RemoteEvent]:
         """Yield the key that each host shows, as RemoteKey. No login takes place; jump hosts must be known."""
         return self._all(hosts, lambda host: _Task(), self._connect_timeout_s)
 
@@ -158,7 +158,7 @@ class RemoteNodes:
         sudo: bool = False,
         timeout_s: float = COMMAND_TIMEOUT_S,
         label: str = "",
-    ) -> Generator[RemoteEvent, None, None]:
+    ) -> Generator[RemoteEvent]:
         """Run a command, given as a list of arguments, on each host. An exit code other than 0 is no failure here.
         `label` stands for the command in messages."""
         task = _Task(RemoteCommand(joined(command), sudo, None, label))
@@ -174,7 +174,7 @@ class RemoteNodes:
         owner: str | None = None,
         sudo: bool = False,
         timeout_s: float = COMMAND_TIMEOUT_S,
-    ) -> Generator[RemoteEvent, None, None]:
+    ) -> Generator[RemoteEvent]:
         """Write a file on each host. It is replaced at once, and only when all of it has arrived.
 
         Without `mode` and `owner` (USER or USER:GROUP) an existing file keeps its own. A new file gets the mode of the
@@ -190,7 +190,7 @@ class RemoteNodes:
 
     def service(
         self, hosts: Iterable[str] | None, action: str, *, timeout_s: float = COMMAND_TIMEOUT_S
-    ) -> Generator[RemoteEvent, None, None]:
+    ) -> Generator[RemoteEvent]:
         """Start, stop or restart the systemd unit of each host, and the like (ACTIONS)."""
         if action not in ACTIONS:
             raise UsageError(f"unknown systemd service action {action!r}", f"valid actions: {', '.join(ACTIONS)}")
@@ -212,7 +212,7 @@ class RemoteNodes:
         sudo: bool = False,
         timeout_s: float = COMMAND_TIMEOUT_S,
         max_bytes: int = _LARGEST_FILE,
-    ) -> Generator[RemoteEvent, None, None]:
+    ) -> Generator[RemoteEvent]:
         """Yield the content of a file on each host, by default up to 16 MiB, as `stdout` of RemoteDone."""
 
         def check(done: RemoteDone) -> None:
@@ -233,7 +233,7 @@ class RemoteNodes:
         since_s: float | None = None,
         follow: bool = False,
         timeout_s: float = COMMAND_TIMEOUT_S,
-    ) -> Generator[RemoteEvent, None, None]:
+    ) -> Generator[RemoteEvent]:
         """Yield the log of the node on each host: from the journal of systemd, or from the file of the inventory.
 
         `since_s`: only what is younger, by the host's clock; only the journal can do that. `follow`: until cancelled.
@@ -262,7 +262,7 @@ class RemoteNodes:
 
     def _all(
         self, hosts: Iterable[str] | None, task: Callable[[RemoteHost], _Task], timeout_s: float
-    ) -> Generator[RemoteEvent, None, None]:
+    ) -> Generator[RemoteEvent]:
         tasks = deque((name, task(self.hosts[name])) for name in self._chosen(hosts))
         for _, one in tasks:
             if one.command is not None:
@@ -270,7 +270,7 @@ class RemoteNodes:
         self._warn_of_ignored_options(name for name, _ in tasks)
         return self._events(tasks, timeout_s)
 
-    def _events(self, tasks: deque[tuple[str, _Task]], timeout_s: float) -> Generator[RemoteEvent, None, None]:
+    def _events(self, tasks: deque[tuple[str, _Task]], timeout_s: float) -> Generator[RemoteEvent]:
         work = _Work(self, tasks, timeout_s)
         left = len(tasks)
         self._running.add(work)

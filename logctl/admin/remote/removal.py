@@ -62,7 +62,7 @@ def _members(cluster: Cluster, deadline: Deadline) -> _Members | None:
         return None
     try:
         snapshot = observe_topics(cluster, ALL_REPLICAS, deadline.at_most(_ANSWER_S))
-    except (Unreachable, DeadlineExceeded):
+    except Unreachable, DeadlineExceeded:
         return None
     finally:
         deadline.renew()

@@ -72,7 +72,7 @@ class StopRequest(NamedTuple):
             if not has_listening_server(cluster):
                 raise Unreachable("no broker answers, so logctl cannot check what the stop would interrupt")
             return rolling_facts(cluster, session.deadline), look(cluster, session.deadline, ("topics",)).topics
-        except (Cancelled, UsageError):
+        except Cancelled, UsageError:
             raise
         except LogctlError as error:
             if self.blocking:

@@ -24,7 +24,7 @@ def has_rules_topic(session: Session) -> bool:
     cluster = session.cluster
     try:
         return RULES_TOPIC in team_topics(cluster)
-    except (DeadlineExceeded, Unreachable):  # a slow broker must not lift the rules
+    except DeadlineExceeded, Unreachable:  # a slow broker must not lift the rules
         return RULES_TOPIC in discover_in(cluster, cluster.refresh(session.deadline, TEAM_TOPICS))
 
 
@@ -61,7 +61,7 @@ def _ruling_contexts(session: Session, cluster_id: str | None) -> list[contexts.
     try:
         if session.target.is_temporary or b"rules" not in contexts.path().read_bytes().replace(b"\0", b""):
             return []
-    except (NoHome, OSError):
+    except NoHome, OSError:
         return []
     saved = contexts.load().contexts.values()
     return [context for context in saved if context.rules and _is_same_cluster(context, session, cluster_id)]

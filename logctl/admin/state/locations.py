@@ -152,7 +152,7 @@ class FileLocations:
 def _state_files_in(folder: Path) -> set[str]:
     try:
         return set(map(os.path.basename, files_of([str(folder)])))
-    except (UsageError, OSError):
+    except UsageError, OSError:
         return set()
 
 

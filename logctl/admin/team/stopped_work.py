@@ -151,5 +151,5 @@ def _is_reached(session: Session, record: JournalledPlan) -> bool:
             and not (state_of(snapshot, resource) or {}).get(IN_PROGRESS)
             for resource, state in standings(plan._replace(changes=changes), snapshot).items()
         )
-    except (LogctlError, LookupError, TypeError, ValueError):  # stale, unreadable or forged
+    except LogctlError, LookupError, TypeError, ValueError:  # stale, unreadable or forged
         return False

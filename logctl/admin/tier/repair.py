@@ -215,7 +215,7 @@ class _RepairRun:
             for node in sorted(partition.replicas, key=lambda node: node == partition.leader):
                 try:
                     self._ask(node, segment)
-                except (AccessDenied, Cancelled):
+                except AccessDenied, Cancelled:
                     raise
                 except LogctlError as error:
                     yield error.message

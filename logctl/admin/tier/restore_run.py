@@ -115,7 +115,7 @@ class _RestoreRun:
         guard = RestoreGuard(self._cluster, self._topic, self._deadline)
         try:
             sentence = yield from self._restore(guard)
-        except (KeyboardInterrupt, GeneratorExit):
+        except KeyboardInterrupt, GeneratorExit:
             guard.interrupted(is_unfinished=True)
             raise
         except LogctlError as error:

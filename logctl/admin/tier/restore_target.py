@@ -43,7 +43,7 @@ class RestoreCheckpoint:
                 return RestorePosition(producer=(producer_id, epoch))
             offset = max(int(saved["target_offset"]), 0)
             return RestorePosition(count, offset, (producer_id, epoch), int(saved.get("records", offset)))
-        except (OSError, ValueError, LookupError, TypeError):
+        except OSError, ValueError, LookupError, TypeError:
             return RestorePosition()
 
     def save(self, position: RestorePosition) -> None:

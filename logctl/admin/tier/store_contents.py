@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from struct import Struct
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from logctl.admin.listings.wording import counted
 from logctl.tier import objects
@@ -30,16 +30,13 @@ _SNAPSHOT_HEADER: Final = Struct(">hIi")
 _PRODUCER: Final = Struct(">q30xq")
 """Of an entry of a producer snapshot: the producer id, and the first offset of its open transaction."""
 
-_Item = TypeVar("_Item")
-_Result = TypeVar("_Result")
 
-
-def in_parallel(
-    function: Callable[[_Item], _Result], items: Iterable[_Item], threads: int = PARALLEL_READS
-) -> Generator[_Result, None, None]:
+def in_parallel[Item, Result](
+    function: Callable[[Item], Result], items: Iterable[Item], threads: int = PARALLEL_READS
+) -> Generator[Result]:
     """The results in the order of the items. At most two for each thread are held in memory."""
     pool = ThreadPoolExecutor(threads, "store-read")
-    pending: deque[Future[_Result]] = deque()
+    pending: deque[Future[Result]] = deque()
     try:
         for item in items:
             pending.append(pool.submit(function, item))
@@ -100,7 +97,7 @@ class CheckedBatch(NamedTuple):
 
 def stored_batches(
     store: ObjectStore, segment: RemoteSegment, threads: int = 1, position: int = 0
-) -> Generator[CheckedBatch | ObjectDamaged, None, None]:
+) -> Generator[CheckedBatch | ObjectDamaged]:
     """The batches of a segment from a position on, with checksums and offsets checked. A damaged batch yields its
     error; reading goes on only if a valid batch follows. Raises StoreFault if the store fails."""
     key, size = objects.key_of(segment, objects.LOG), segment.size_bytes
@@ -130,7 +127,7 @@ def stored_batches(
         yield error
 
 
-def _framed(ranges: Iterable[bytes | memoryview]) -> Generator[memoryview, None, None]:
+def _framed(ranges: Iterable[bytes | memoryview]) -> Generator[memoryview]:
     """Cut at the lengths of the batches. Bytes without a possible length come last, as they are."""
     held: list[bytes | memoryview] = []
     held_bytes, needed = 0, records.HEADER_BYTES

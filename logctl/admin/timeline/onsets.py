@@ -60,8 +60,8 @@ def late_periods(samples: Sequence[OffsetSample], indexes: Sequence[int], wait_s
         pairs = ((sample.ends[index], later.committed[index]) for index in indexes)
         return [max(0, end - committed) for end, committed in pairs if UNKNOWN not in (end, committed)]
 
-    overdue = list(map(lags_of, samples, samples[steps:]))
-    lags = list(map(lags_of, samples, samples)) if steps else overdue
+    overdue = list(map(lags_of, samples, samples[steps:], strict=False))
+    lags = list(map(lags_of, samples, samples, strict=False)) if steps else overdue
     known = [number for number, counts in enumerate(overdue) if counts]
     for is_late, run in groupby(known, key=lambda number: any(overdue[number])):
         if is_late:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.explanations import acl_command
@@ -22,7 +22,6 @@ from logctl.common.errors import LogctlError
 _USERS_SHOWN: Final = 10
 _ABSENT: Final = ("SECURITY_DISABLED", "DELEGATION_TOKEN_AUTH_DISABLED")
 """The errors of a cluster that has no ACLs or no tokens."""
-_Item = TypeVar("_Item")
 
 
 class _Belonging(NamedTuple):
@@ -105,7 +104,7 @@ def _belongings(
 ) -> dict[str, list[_Belonging]]:
     """Return what names each principal and is not removed by the plan. Adds the listings that fail to `doubts`."""
 
-    def read(noun: str, items: Callable[[], list[_Item]]) -> list[_Item]:
+    def read[Item](noun: str, items: Callable[[], list[Item]]) -> list[Item]:
         try:
             return items()
         except LogctlError as error:

@@ -49,7 +49,7 @@ def observe_token_files(session: Session, paths: tuple[str, ...]) -> ObservedSta
 def _id_in(path: str) -> str:
     try:
         return jaas.parse(local_nodes.read_properties(Path(path))["sasl.jaas.config"]).options["username"]
-    except (KeyError, UsageError):
+    except KeyError, UsageError:
         return ""
 
 

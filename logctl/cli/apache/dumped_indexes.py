@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
 _INT_MAX: Final = 2**31 - 1
 _CORRUPT: Final = "org.apache.kafka.storage.internals.log.CorruptIndexException"
-Entry = TypeVar("Entry", "IndexEntry", "TimeEntry")
 
 
 def optional_long(value: int | None) -> str:
@@ -82,7 +81,7 @@ def _offset_index(path: Path, given: GivenOptions, found: Mismatches) -> None:
             print(f"offset: {entry.offset} position: {entry.position}")
 
 
-def _written(entries: Iterable[Entry], base: int) -> Iterator[Entry]:
+def _written[Entry: (IndexEntry, TimeEntry)](entries: Iterable[Entry], base: int) -> Iterator[Entry]:
     """Up to the zeros that a crash leaves at the end of an index."""
     for number, entry in enumerate(entries):
         if number and entry.offset == base:

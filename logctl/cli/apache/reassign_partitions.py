@@ -130,7 +130,7 @@ def _topics_in(path: str) -> list[str]:
     document = parse(text_of(path), path, form)
     try:
         names = [entry["topic"] for entry in document["topics"]]
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         raise ScriptFailure(f"{path}: the file must hold a list of topics, such as {form}", _REFUSED) from None
     for index, name in enumerate(names):
         if not isinstance(name, str):

@@ -189,7 +189,7 @@ def _ask(kind: str, target: dict[str, str]) -> list[str]:
     try:
         with open_session(ClusterTarget(**flags), _ASK_S) as session:
             return _KINDS[kind](session)
-    except (LogctlError, OSError):
+    except LogctlError, OSError:
         return []
 
 
@@ -311,7 +311,7 @@ def _contexts() -> list[str]:
 def _contexts_changed_ns() -> int:
     try:
         return (config_home() / "contexts.yaml").stat().st_mtime_ns
-    except (OSError, NoHome):
+    except OSError, NoHome:
         return 0
 
 
@@ -427,7 +427,7 @@ def _read(path: Path) -> dict[str, Any]:
     try:
         kept = json.loads(path.read_text(encoding="utf-8"))
         return {kind: entry for kind, entry in kept.items() if isinstance(entry["names"], list) and entry["at"] >= 0}
-    except (OSError, ValueError, TypeError, KeyError, AttributeError):
+    except OSError, ValueError, TypeError, KeyError, AttributeError:
         return {}
 
 

@@ -171,5 +171,5 @@ def _refuses(url: str, login: Secret | None = None) -> bool | None:
         with closing(HTTPConnection(parts.netloc, timeout=_PROBE_TIMEOUT_S)) as connection:
             connection.request("GET", parts.path or "/", headers=basic_authorization(login.reveal()) if login else {})
             return connection.getresponse().status == 401
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         return None

@@ -28,7 +28,7 @@ class ConfirmedOutput:
     def __init__(self) -> None:
         try:
             self.destination = destination_of(sys.stdout.fileno())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             self.destination = Destination(None)
         self._is_terminal = sys.stdout.isatty()
         self._records: deque[memoryview] = deque()

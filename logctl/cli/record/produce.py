@@ -290,7 +290,7 @@ def _with_usual_schemas(
 
         return flags._replace(encode=True, file=schema_file_of(form))
 
-    keys, values = map(with_usual, schemas, topic_forms(session)(topic), applies)
+    keys, values = map(with_usual, schemas, topic_forms(session)(topic), applies, strict=False)
     return keys, values
 
 

@@ -283,7 +283,7 @@ def feed(
     )
     try:
         oldest_ms = _route(cluster, router, producer, source, interrupts, progress)
-    except (UsageError, InputStopped):
+    except UsageError, InputStopped:
         router.release()
         raise
     router.release()

@@ -211,7 +211,7 @@ def _shares_destination() -> bool:
     preview."""
     try:
         return console.is_same_destination(sys.stdout.fileno(), sys.stderr.fileno())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

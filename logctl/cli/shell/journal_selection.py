@@ -26,7 +26,7 @@ from logctl.admin.journal.reading import (
     may_be_shared,
     whole_journal,
 )
-from logctl.admin.journal.recorded_clusters import Record, context_names, records_of
+from logctl.admin.journal.recorded_clusters import JournalRecord, context_names, records_of
 from logctl.cli.shell import output
 from logctl.cli.shell.session import connected
 from logctl.common.errors import (
@@ -97,7 +97,7 @@ def _is_for_people(place: typer.Context) -> bool:
     return sys.stdout.isatty() and output.Format(place.params["form"]) in (output.Format.TABLE, output.Format.WIDE)
 
 
-def records_to_list(
+def records_to_list[Record: JournalRecord](
     records: Sequence[Record], place: typer.Context, bootstrap: str | None, context: str | None, *, all_clusters: bool
 ) -> tuple[Record, ...]:
     """Return the records of the selected cluster, and print how many others there are."""
@@ -113,7 +113,7 @@ def records_to_list(
     return selected
 
 
-def records_to_search(
+def records_to_search[Record: JournalRecord](
     records: Sequence[Record], wanted: str, target: ClusterTarget, *, is_confirmed: bool = True
 ) -> tuple[Record, ...]:
     """Return the records among which an id or 'last' is looked up. Raises UsageError if the selected cluster has none,
@@ -137,7 +137,7 @@ def records_to_search(
     return tuple(records)
 
 
-def _is_of_other_cluster(record: Record, records: Sequence[Record], context: str) -> bool:
+def _is_of_other_cluster[Record: JournalRecord](record: Record, records: Sequence[Record], context: str) -> bool:
     if record.context == context:
         return False
     return record not in records_of(records, ClusterTarget(context=context), lambda: None)
@@ -169,7 +169,7 @@ def refuse_loss_elsewhere(
         )
 
 
-def _selected(records: Sequence[Record], target: ClusterTarget) -> tuple[Record, ...]:
+def _selected[Record: JournalRecord](records: Sequence[Record], target: ClusterTarget) -> tuple[Record, ...]:
     """Return the records of the target's cluster, or with a warning all records if that cluster is unknown and does not
     answer. An undo or a resume checks the cluster's id in any case."""
 

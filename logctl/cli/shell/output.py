@@ -248,13 +248,9 @@ def as_json_line(document: object) -> str:
 
 def _json_pieces(document: object) -> Iterator[str]:
     """Yield the text of `as_json` in pieces, so that a large text is never held whole."""
-    from itertools import islice
-
     from logctl.cli.shell.indented_json import indented_pieces
 
-    pieces = indented_pieces(document, console.may_recode_stdout())
-    while piece := "".join(islice(pieces, 500)):
-        yield neutral_json(piece)
+    yield from map(neutral_json, indented_pieces(document, console.may_recode_stdout()))
     yield "\n"
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from logctl.admin.expressions.parameters import SECRET, PlaybookParameter
 from logctl.admin.listings.text import neutral, neutral_text
@@ -20,8 +20,6 @@ from logctl.cli.shell.progress import Pulse
 from logctl.cli.shell.prompts import ask_line, ask_unseen
 from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.common.errors import LogctlError
-
-Answer = TypeVar("Answer")
 
 
 def show_consequences(plan: PlaybookPlan, *, verbose: bool = True) -> None:
@@ -50,7 +48,7 @@ class PlaybookAccount(RunAccount):
         self._pulse = Pulse()
         super().__init__(self._pulse)
 
-    def quiet(self, ask: Callable[[str], Answer]) -> Callable[[str], Answer]:
+    def quiet[Answer](self, ask: Callable[[str], Answer]) -> Callable[[str], Answer]:
         """Wrap a prompt so that the progress line does not overwrite the question."""
 
         def asked(question: str) -> Answer:

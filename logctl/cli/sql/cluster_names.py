@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from logctl.admin.contexts.session import Session, session_with
 from logctl.common.errors import LogctlError
@@ -13,8 +13,6 @@ from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.model.continuous.plan import SqlRelation
 
 _TIMEOUT_S: Final = 3.0
-
-Entry = TypeVar("Entry")
 
 
 class ClusterSqlNames:
@@ -51,7 +49,7 @@ class ClusterSqlNames:
     def _declared(self) -> Sequence[SqlRelation]:
         return self._read("relations", _relations)
 
-    def _read(self, key: str, read: Callable[[Session], Sequence[Entry]]) -> Sequence[Entry]:
+    def _read[Entry](self, key: str, read: Callable[[Session], Sequence[Entry]]) -> Sequence[Entry]:
         kept, first = self._kept, self._session
         with self._lock:
             if key not in kept:

@@ -83,7 +83,7 @@ class JsonResultWriter(ResultWriter):
         self._template = "{" + ", ".join(f"{json_text(name).replace('%', '%%')}: %s" for name in self._names) + "}"
 
     def _write(self, rows: Rows) -> None:
-        columns = map(_json_texts, self._types, zip(*rows, strict=True))
+        columns = map(_json_texts, self._types, zip(*rows, strict=True), strict=False)
         lines = [neutral_json(self._template % texts) for texts in zip(*columns, strict=True)]
         if self._is_endless:
             output.write_data("".join(f"{line}\n" for line in lines))

@@ -23,7 +23,7 @@ from logctl.client.validation import may_validate
 from logctl.common.amounts import in_unit_of
 from logctl.common.errors import LogctlError, NotFound, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
-from logctl.wire.schema import RequestMessage, ResponseT
+from logctl.wire.schema import Message, RequestMessage
 
 if TYPE_CHECKING:
     from logctl.wire.messages.alter_configs import AlterConfigsRequest, AlterConfigsResourceResponse
@@ -351,7 +351,7 @@ def _refusal(entity: Entity, result: DescribeConfigsResult) -> LogctlError | Non
     return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message, name=entity.name)
 
 
-def _ask_owners(
+def _ask_owners[ResponseT: Message](
     cluster: Cluster,
     entities: Collection[Entity],
     request: Callable[[list[Entity]], RequestMessage[ResponseT]],

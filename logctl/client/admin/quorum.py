@@ -81,7 +81,7 @@ def describe_quorum(cluster: Cluster, deadline: Deadline) -> Quorum:
     while True:
         try:
             response = cluster.ask(request, deadline)
-        except (Unreachable, DeadlineExceeded):
+        except Unreachable, DeadlineExceeded:
             if refused is None:
                 raise
             raise refused from None

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Generic, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.client.connection.client import AnswerT, Gathered
+from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from logctl.wire.messages.describe_tiered_storage import DescribeTieredStorageResponse
 
 
-class ReplicaResults(NamedTuple, Generic[AnswerT]):
+class ReplicaResults[AnswerT](NamedTuple):
     """The result for each replica by broker and partition, and the error of each broker that did not answer."""
 
     answers: dict[tuple[int, TopicPartition], AnswerT]

@@ -10,7 +10,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal, top_level
 from logctl.wire import errors
 from logctl.wire.api import API
-from logctl.wire.schema import RequestMessage, ResponseT
+from logctl.wire.schema import Message, RequestMessage
 
 if TYPE_CHECKING:
     from logctl.wire.messages.describe_delegation_token import DescribedDelegationToken
@@ -95,7 +95,7 @@ def set_token_expiry(cluster: Cluster, hmac: bytes, period_ms: int, deadline: De
     return _ask(cluster, ExpireDelegationTokenRequest(hmac, period_ms), deadline).expiry_timestamp_ms
 
 
-def _ask(cluster: Cluster, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
+def _ask[ResponseT: Message](cluster: Cluster, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
     api = API[request.api_key].name
     need(cluster, api, deadline)
     response, may_be_repeated = cluster.change(request, deadline)

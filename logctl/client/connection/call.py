@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Generic
+from typing import TYPE_CHECKING
 
 from logctl.common.errors import LogctlError
 from logctl.wire.api import API
-from logctl.wire.schema import Message, ResponseT
+from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
     from logctl.client.connection.link import Link
@@ -24,7 +24,7 @@ class Traffic:
         self.bytes_received = 0
 
 
-class Call(Generic[ResponseT]):
+class Call[ResponseT: Message]:
     """One request on its way. `sent`: some of it reached the socket, so the broker may have acted on it.
     `max_version`: the newest version to send it in, for APIs whose later versions have another meaning."""
 

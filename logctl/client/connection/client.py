@@ -15,7 +15,7 @@ import selectors
 import time
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from logctl.client.connection.call import Call, Traffic
 from logctl.client.connection.cluster_identity import ExpectedCluster, OtherCluster
@@ -28,7 +28,7 @@ from logctl.common.system.sockets import ready_sockets
 from logctl.common.trace import tracers
 from logctl.security.channel import Access, Secured
 from logctl.security.route import Route, TunnelDown
-from logctl.wire.schema import Message, RequestMessage, ResponseT, Versions
+from logctl.wire.schema import Message, RequestMessage, Versions
 
 _NEXT_ADDRESS_AFTER_S: Final = 1.0
 """How long connecting may take before the next broker is tried as well."""
@@ -47,9 +47,6 @@ _SILENCE_HINT: Final = (
     "check the node's log and, on a logctl node, the metric logctl_log_dir_stalled"
 )
 
-KeyT = TypeVar("KeyT")
-AnswerT = TypeVar("AnswerT")
-
 
 class Lost(Unreachable):
     """The connection broke after the request had been sent: the broker may have acted on it."""
@@ -59,7 +56,7 @@ class ClosesAtRequest(Lost):
     """A running broker closes the connection whenever it gets this request, so a retry is useless."""
 
 
-class Gathered(NamedTuple, Generic[KeyT, AnswerT]):
+class Gathered[KeyT, AnswerT](NamedTuple):
     """The responses of several brokers, by the keys of the requests, and the errors of the others."""
 
     answers: dict[KeyT, AnswerT]
@@ -164,7 +161,7 @@ class Client:
         """The longest time for which a broker has sent nothing while a response is pending."""
         return max((link.silent_s for link in self._links.values()), default=0.0)
 
-    def submit(
+    def submit[ResponseT: Message](
         self, address: Address, request: RequestMessage[ResponseT], max_version: int | None = None
     ) -> Call[ResponseT]:
         """Send a request to the broker at `address`, and connect first if necessary."""
@@ -174,14 +171,14 @@ class Client:
             self.on_throttle(address, wait_s)
         return call
 
-    def wait(self, calls: Iterable[Call[Message]], deadline: Deadline, *, any_one: bool = False) -> None:
+    def wait(self, calls: Iterable[Call[Any]], deadline: Deadline, *, any_one: bool = False) -> None:
         """Serve all connections until the calls (or any one of them) are done, or until the deadline. The time that a
         quota delays one of them does not count."""
         pending = list(calls)
         enough = any if any_one else all
         self._drive(lambda: enough(call.done for call in pending), deadline, pending)
 
-    def turn(self, calls: Iterable[Call[Message]], wait_s: float) -> None:
+    def turn(self, calls: Iterable[Call[Any]], wait_s: float) -> None:
         """Receive for at most `wait_s`; returns as soon as one of the calls is done."""
         pending = list(calls)
         self._drive(lambda: any(call.done for call in pending), Deadline(wait_s))
@@ -191,13 +188,15 @@ class Client:
         link = self._links.get(address)
         return link.throttled_s if link is not None else 0.0
 
-    def ask(self, address: Address, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
+    def ask[ResponseT: Message](
+        self, address: Address, request: RequestMessage[ResponseT], deadline: Deadline
+    ) -> ResponseT:
         """The response of one broker. Raises Unreachable, NotOffered, or DeadlineExceeded when it does not answer."""
         call = self.submit(address, request)
         self.wait([call], deadline)
         return self._finish_or_repeat(call, deadline)
 
-    def ask_one_of(
+    def ask_one_of[ResponseT: Message](
         self, addresses: Sequence[Address], request: RequestMessage[ResponseT], deadline: Deadline
     ) -> ResponseT:
         """The response of the first of several brokers. When it is slow, the next ones are asked as well, and the first
@@ -215,7 +214,7 @@ class Client:
                 self._give_up(call, deadline)
         return self._finish_or_repeat(chosen, deadline)
 
-    def _give_time(self, calls: Sequence[Call[Message]], deadline: Deadline) -> None:
+    def _give_time(self, calls: Sequence[Call[Any]], deadline: Deadline) -> None:
         """Wait as long as the last broker may take to connect, and then to answer."""
         last = calls[-1]
         assert last.link is not None
@@ -225,7 +224,7 @@ class Client:
             answer_s = _patience_s(last.link, min(_NEXT_ANSWER_AFTER_S, deadline.left_s / 3))
             self._drive(lambda: _decided(calls) or last.done, deadline.at_most(answer_s), calls)
 
-    def scatter(
+    def scatter[KeyT, ResponseT: Message](
         self, requests: Mapping[KeyT, tuple[Address, RequestMessage[ResponseT]]], deadline: Deadline
     ) -> Gathered[KeyT, ResponseT]:
         """Ask several brokers at once and collect until the deadline. A connection that does not get ready is closed
@@ -245,7 +244,7 @@ class Client:
                 missing[name] = error.with_traceback(None)  # a cycle with the frames would keep the callers' data
         return Gathered(answers, missing)
 
-    def finish(self, call: Call[ResponseT], deadline: Deadline) -> ResponseT:
+    def finish[ResponseT: Message](self, call: Call[ResponseT], deadline: Deadline) -> ResponseT:
         """The response of a call after `wait`, or an error that says how far it got.
 
         Without a response the connection is closed: later responses would wait behind the missing one.
@@ -256,7 +255,7 @@ class Client:
             raise Lost(f"{call.error.message} after the {call.name} request was sent", call.error.hint)
         return call.result()
 
-    def _finish_or_repeat(self, call: Call[ResponseT], deadline: Deadline) -> ResponseT:
+    def _finish_or_repeat[ResponseT: Message](self, call: Call[ResponseT], deadline: Deadline) -> ResponseT:
         """Do the same as `finish`, but repeat a lookup whose connection broke."""
         try:
             return self.finish(call, deadline)
@@ -267,7 +266,7 @@ class Client:
                 raise
             return response
 
-    def _ask_alone(self, call: Call[ResponseT], deadline: Deadline) -> ResponseT | None:
+    def _ask_alone[ResponseT: Message](self, call: Call[ResponseT], deadline: Deadline) -> ResponseT | None:
         """Repeat the call on new connections that carry no other call; None if the broker is not serving.
 
         Raises ClosesAtRequest if the broker closes two connections at the request, and answers Metadata before,
@@ -293,7 +292,7 @@ class Client:
             raise call.error from None
         return None
 
-    def _give_up(self, call: Call[Message], deadline: Deadline) -> None:
+    def _give_up(self, call: Call[Any], deadline: Deadline) -> None:
         """Fail the call. The calls of other reads that take turns with this read keep their own deadlines."""
         assert call.link is not None
         self.timeouts += 1
@@ -379,7 +378,7 @@ class Client:
         if (link := self._links.get(address)) and not link.busy:
             link.close()
 
-    def _drive(self, enough: Callable[[], bool], deadline: Deadline, awaited: Sequence[Call[Message]] = ()) -> None:
+    def _drive(self, enough: Callable[[], bool], deadline: Deadline, awaited: Sequence[Call[Any]] = ()) -> None:
         """Serve the connections until `enough()`. The time that a quota delays one of the calls `awaited` does not
         count."""
         while not enough():
@@ -442,7 +441,7 @@ def _advance(links: list[Link], timeout_s: float) -> bool:
     return bool(events)
 
 
-def _decided(calls: Iterable[Call[Message]]) -> bool:
+def _decided(calls: Iterable[Call[Any]]) -> bool:
     """Whether a broker has answered, or failed in a way that another broker would too."""
     return any(call.done and not isinstance(call.error, Unreachable | DeadlineExceeded) for call in calls)
 

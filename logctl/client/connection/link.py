@@ -88,7 +88,7 @@ class State(Enum):
     CLOSED = "closed"
 
 
-class _OwnCall(Call[Message]):
+class _OwnCall(Call[Any]):
     """A request that the link sends by itself: for the login, or for the cluster id."""
 
     __slots__ = ()
@@ -116,7 +116,7 @@ class Link:
         self._traffic = traffic
         self._unconfirmed = expected
         """Empty once the cluster id is checked."""
-        self._identity_call: Call[Message] | None = None
+        self._identity_call: Call[Any] | None = None
         """The Metadata request for that check, while its response is awaited."""
         self._requires_identity = False
         self._login: SaslExchange | None = None
@@ -130,11 +130,11 @@ class Link:
         """The message of a rate limit that has refused the login."""
         self._dial: DirectDial | ThreadDial | None = None
         self._channel: Channel | None = None
-        self._queue: deque[Call[Message]] = deque()
+        self._queue: deque[Call[Any]] = deque()
         self._conversation = ClientConversation(client_id, software=("logctl", __version__), peer=str(address))
         self._conversation.api_versions_version = _FIRST_API_VERSIONS
         self._outgoing: deque[memoryview] = deque()
-        self._unsent: deque[tuple[int, Call[Message]]] = deque()
+        self._unsent: deque[tuple[int, Call[Any]]] = deque()
         self._written_bytes = 0
         self._queued_bytes = 0
 
@@ -145,7 +145,7 @@ class Link:
         """What the broker serves, by API key; empty while that is not known."""
         return self._conversation.versions
 
-    def submit(self, call: Call[Message]) -> None:
+    def submit(self, call: Call[Any]) -> None:
         """Send `call` as soon as the broker's versions are known; fails it at once on a link that is closed."""
         call.link = self
         if self.is_spare:
@@ -260,7 +260,7 @@ class Link:
     def close(self) -> None:
         self._close(Unreachable(f"{self.address}: the connection was closed"))
 
-    def give_up(self, limit: str, only: Call[Message] | None = None) -> None:
+    def give_up(self, limit: str, only: Call[Any] | None = None) -> None:
         """Fail the pending calls after the deadline, or `only` that call, and close once no call is left. Each error
         says how far the call got. `limit`: see Deadline."""
         silence = self.explain_silence()
@@ -358,7 +358,7 @@ class Link:
         if isinstance(call.error, NotOffered):  # a controller's listener
             self._check_identity(call, None)
 
-    def _check_identity(self, call: Call[Message], cluster_id: str | None) -> None:
+    def _check_identity(self, call: Call[Any], cluster_id: str | None) -> None:
         """Confirm the cluster, or fail all calls and close."""
         try:
             for expected in self._unconfirmed:
@@ -388,7 +388,7 @@ class Link:
         if call.error is not None:
             self._close(call.error)
 
-    def _login_answered(self, call: Call[Message]) -> None:
+    def _login_answered(self, call: Call[Any]) -> None:
         from logctl.security.sasl.exchange import LoginThrottled
 
         assert self._login is not None
@@ -410,7 +410,7 @@ class Link:
 
     # -- writing -----------------------------------------------------------------------------------------------------
 
-    def _send(self, call: Call[Message]) -> None:
+    def _send(self, call: Call[Any]) -> None:
         idle = not self._conversation.pending
         try:
             version = self._conversation.version_for(call.request.api_key, call.max_version)
@@ -489,7 +489,7 @@ class Link:
             self._close_if_abandoned()
 
     def _answered_with(self, answer: CorrelatedResponse) -> None:
-        call: Call[Message] | None = answer.context
+        call: Call[Any] | None = answer.context
         if call is None:
             self._versions_answered()
             return
@@ -546,7 +546,7 @@ class Link:
         self._queue.clear()
         self._outgoing.clear()
 
-    def _waiting(self) -> list[Call[Message]]:
+    def _waiting(self) -> list[Call[Any]]:
         sent = [request.context for request in self._conversation.pending]
         known = [*sent, *(call for _, call in self._unsent), *self._queue]
         return [call for call in known if call is not None and not call.done]

@@ -16,7 +16,7 @@ from logctl.security.channel import Access
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.connection import CorrelatedResponse, PendingRequest, expects_response
-from logctl.wire.schema import Message, Struct
+from logctl.wire.schema import Struct
 
 _CONNECT: Final = "connect"
 _GIVEN_UP: Final = "timed out or cancelled"
@@ -55,7 +55,7 @@ class TracedLink(Link):
         self._end_phase()
         super()._welcome()
 
-    def _send(self, call: Call[Message]) -> None:
+    def _send(self, call: Call[Any]) -> None:
         began_s = time.monotonic()
         super()._send(call)
         if isinstance(call.error, NotOffered):

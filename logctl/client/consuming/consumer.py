@@ -197,7 +197,7 @@ class Consumer(SpanReader):
         try:
             asked = None if options.wants_topic else self.topics
             found = self._cluster.refresh(Deadline(options.timeout_s), asked).topics
-        except (Unreachable, DeadlineExceeded):
+        except Unreachable, DeadlineExceeded:
             return False  # fetching reports a cluster that stays away
         finally:
             self._metadata_age.renew()

@@ -20,7 +20,7 @@ import math
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.connection.call import Call
 from logctl.client.connection.link import Link, NotOffered, State
@@ -33,7 +33,6 @@ from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.fetch import FetchRequest, FetchResponse, PartitionData
 from logctl.wire.primitives import ZERO_UUID
-from logctl.wire.schema import Message
 from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 if TYPE_CHECKING:
@@ -47,10 +46,8 @@ _LAST_FETCH_BY_NAME: Final = 12
 _SESSION_ERRORS: Final = (errors.FETCH_SESSION_ID_NOT_FOUND, errors.INVALID_FETCH_SESSION_EPOCH)
 _NO_LEADER: Final = Leader(-1, -1)
 
-CursorT = TypeVar("CursorT", bound=FetchCursor)
 
-
-class Fetched(NamedTuple, Generic[CursorT]):
+class Fetched[CursorT: FetchCursor](NamedTuple):
     """A Fetch response. `cursors`: the partitions that were fetched without an error; those that `answers` leaves out
     have not changed. `received_bytes` includes the records of partitions that are no longer read."""
 
@@ -62,7 +59,7 @@ class Fetched(NamedTuple, Generic[CursorT]):
     sent_ms: int
 
 
-class _Flight(NamedTuple, Generic[CursorT]):
+class _Flight[CursorT: FetchCursor](NamedTuple):
     call: Call[FetchResponse | OffsetForLeaderEpochResponse]
     cursors: dict[TopicPartition, CursorT]
     sent_s: float
@@ -75,7 +72,7 @@ class _Flight(NamedTuple, Generic[CursorT]):
         return min(time.monotonic() - self.sent_s, link.silent_s) > limit_s
 
 
-class _LeaderState(Generic[CursorT]):
+class _LeaderState[CursorT: FetchCursor]:
     """A broker, and the partitions that it leads."""
 
     def __init__(self) -> None:
@@ -91,7 +88,7 @@ class _LeaderState(Generic[CursorT]):
             self.link.submit(Call(request))
 
 
-class PartitionFetcher(ABC, Generic[CursorT]):
+class PartitionFetcher[CursorT: FetchCursor](ABC):
     """See the module's theory of operation. Errors that may pass are retried until no partition was fetched for
     `timeout_s`; with None, all errors are retried without a limit."""
 
@@ -158,7 +155,7 @@ class PartitionFetcher(ABC, Generic[CursorT]):
     def _on_recreated(self, cursor: CursorT, topic_id: bytes) -> None:
         """The cursor's offset belongs to a deleted topic of the same name."""
 
-    def _on_metadata(self, metadata: Metadata) -> None:
+    def _on_metadata(self, metadata: Metadata) -> None:  # noqa: B027 - an optional hook
         """The metadata of the topics was read again, and no partition is held back."""
 
     def _add(self, cursor: CursorT) -> None:
@@ -174,7 +171,7 @@ class PartitionFetcher(ABC, Generic[CursorT]):
         self._leaders, self._needs_routing = {}, True
 
     @property
-    def _calls(self) -> list[Call[Message]]:
+    def _calls(self) -> list[Call[Any]]:
         return [leader.flight.call for leader in self._leaders.values() if leader.flight]
 
     # -- errors and metadata -------------------------------------------------------------------------------------------

@@ -18,7 +18,7 @@ from __future__ import annotations
 import base64
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.coordinators import Coordinators, GroupMetadata, GroupResult, commit_request, newest, worst_code
 from logctl.client.deadline import Deadline
@@ -39,7 +39,6 @@ if TYPE_CHECKING:
     from logctl.wire.messages.leave_group import LeaveGroupRequest
     from logctl.wire.messages.sync_group import SyncGroupRequest
 
-_ResponseT = TypeVar("_ResponseT", bound=Message)
 
 _JOIN_EPOCH: Final = 0
 _NO_EPOCH: Final = -1
@@ -181,9 +180,9 @@ class GroupMember:
         if unknown := set(topics) - self._cluster.topic_ids.keys():
             self._cluster.refresh(deadline, unknown)
 
-    def _ask(
-        self, request: RequestMessage[_ResponseT], deadline: Deadline, accepted: Iterable[int] = errors.ERRORS
-    ) -> _ResponseT:
+    def _ask[ResponseT: Message](
+        self, request: RequestMessage[ResponseT], deadline: Deadline, accepted: Iterable[int] = errors.ERRORS
+    ) -> ResponseT:
         return ask_coordinator(self._coordinators, self._group, request, deadline, accepted)
 
     # -- the consumer protocol ---------------------------------------------------------------------------------------
@@ -275,7 +274,7 @@ class GroupMember:
         if self._ask_classic(heartbeat_request(self.metadata), deadline).error_code:
             self._join_classic(membership, deadline)
 
-    def _ask_classic(self, request: RequestMessage[_ResponseT], deadline: Deadline) -> _ResponseT:
+    def _ask_classic[ResponseT: Message](self, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
         return self._ask(request, deadline.at_most(_CLASSIC_REQUEST_TIMEOUT_S), _REJOIN)
 
 
@@ -325,17 +324,17 @@ def first_member(coordinators: Coordinators, group: str, deadline: Deadline) -> 
     return next((member.group_instance_id or member.member_id for member in described.members), "")
 
 
-def ask_coordinator(
+def ask_coordinator[ResponseT: Message](
     coordinators: Coordinators,
     group: str,
-    request: RequestMessage[_ResponseT],
+    request: RequestMessage[ResponseT],
     deadline: Deadline,
     accepted: Iterable[int],
-) -> _ResponseT:
+) -> ResponseT:
     """The response of the group's coordinator. Raises for error codes other than the `accepted` ones."""
-    responses: list[_ResponseT] = []
+    responses: list[ResponseT] = []
 
-    def read(_: Sequence[str], response: _ResponseT) -> Iterator[GroupResult]:
+    def read(_: Sequence[str], response: ResponseT) -> Iterator[GroupResult]:
         responses.append(response)
         yield GroupResult(group, worst_code(response), None, response)
 

@@ -22,7 +22,7 @@ import struct
 import time
 from abc import ABC, abstractmethod
 from collections import Counter, deque
-from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from logctl.client.connection.call import Call
 from logctl.client.consuming.read_errors import partition_text
@@ -86,10 +86,7 @@ class EncodedBatch:
         return self.data
 
 
-BatchT = TypeVar("BatchT", bound=SendableBatch)
-
-
-class Lane(Generic[BatchT]):
+class Lane[BatchT: SendableBatch]:
     """The batches for one partition. `identity`: producer id and epoch.
 
     `sequence` belongs to the first batch of `queue`. Of the queue's first batches, `sent` are in flight and `in_doubt`
@@ -109,7 +106,7 @@ class Lane(Generic[BatchT]):
         self.problem = ""
 
 
-class BatchAppended(NamedTuple, Generic[BatchT]):
+class BatchAppended[BatchT: SendableBatch](NamedTuple):
     """`result` is the partition's part of the Produce response; None with acks=0."""
 
     lane: Lane[BatchT]
@@ -117,7 +114,7 @@ class BatchAppended(NamedTuple, Generic[BatchT]):
     result: Any
 
 
-class BatchRefused(NamedTuple, Generic[BatchT]):
+class BatchRefused[BatchT: SendableBatch](NamedTuple):
     """The first batch of the lane, which sends no more until `drop` or `replace_first`. `result` may be None."""
 
     lane: Lane[BatchT]
@@ -137,7 +134,7 @@ class SendFailure(NamedTuple):
     is_final: bool
 
 
-class ProduceFlight(NamedTuple, Generic[BatchT]):
+class ProduceFlight[BatchT: SendableBatch](NamedTuple):
     call: Call[ProduceResponse]
     node: int
     lanes: list[Lane[BatchT]]
@@ -152,7 +149,7 @@ class SendingTransaction(Protocol):
     def max_produce_version(self) -> int | None: ...
 
 
-class BatchSender(ABC, Generic[BatchT]):
+class BatchSender[BatchT: SendableBatch](ABC):
     """See the module's theory of operation. `request_timeout_s`: how long a leader may wait for its replicas.
     `failing`: the lanes whose last attempt failed."""
 
@@ -225,7 +222,7 @@ class BatchSender(ABC, Generic[BatchT]):
     def _lookup_deadline(self) -> Deadline:
         """Returns the deadline for a refresh of the metadata."""
 
-    def _on_metadata(self, topics: list[Any]) -> None:
+    def _on_metadata(self, topics: list[Any]) -> None:  # noqa: B027 - an optional hook
         """The metadata of the failing lanes' topics was read again."""
 
     def _admits(self, batch: BatchT) -> bool:

@@ -131,7 +131,7 @@ def encode(rows: SourceRows, cuts: list[int]) -> list[EncodedRecords]:
     payloads = [view[start:end] for start, end in zip(starts[firsts].tolist(), ends[lasts].tolist(), strict=True)]
     max_ms, epochs = np.maximum.reduceat(rows.timestamps_ms, firsts).tolist(), rows.epochs[lasts].tolist()
     runs = _source_runs(rows.offsets, firsts)
-    return list(map(EncodedRecords, payloads, counts.tolist(), base_ms.tolist(), max_ms, runs, epochs))
+    return list(map(EncodedRecords, payloads, counts.tolist(), base_ms.tolist(), max_ms, runs, epochs, strict=False))
 
 
 def _source_runs(offsets: Numbers, firsts: Numbers) -> list[list[SourceRun]]:

@@ -263,7 +263,7 @@ class Producer(BatchSender[Batch]):
             self._turn(1.0)
         try:
             found = self._cluster.refresh(Deadline(METADATA_MAX_AGE_S), (self.topic,)).topics[0]
-        except (Unreachable, DeadlineExceeded):
+        except Unreachable, DeadlineExceeded:
             return  # sending reports a cluster that stays away
         finally:
             self._metadata_age.renew()

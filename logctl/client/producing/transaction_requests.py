@@ -30,7 +30,7 @@ from logctl.wire.messages.txn_offset_commit import (
     TxnOffsetCommitRequestPartition,
     TxnOffsetCommitRequestTopic,
 )
-from logctl.wire.schema import RequestMessage, ResponseT
+from logctl.wire.schema import Message, RequestMessage
 
 if TYPE_CHECKING:
     from logctl.wire.messages.add_partitions_to_txn import AddPartitionsToTxnResponse
@@ -151,7 +151,7 @@ class TransactionRequests:
         response = self._ask(EndTxnRequest(self._id, *identity, commit), self.protocol.end_txn, deadline)
         return identity if response.producer_id < 0 else (response.producer_id, response.producer_epoch)
 
-    def _ask(
+    def _ask[ResponseT: Message](
         self,
         request: RequestMessage[ResponseT],
         max_version: int | None,
@@ -183,7 +183,7 @@ class TransactionRequests:
             if deadline.expired:
                 raise failure
 
-    def _attempt(
+    def _attempt[ResponseT: Message](
         self,
         key: tuple[int, str],
         request: RequestMessage[ResponseT],

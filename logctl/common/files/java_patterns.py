@@ -40,7 +40,7 @@ def compile_java(pattern: str) -> re.Pattern[str]:
     """Raises re.error."""
     try:
         return re.compile(f"(?a){_group(_TOKEN.finditer(pattern), nested=False)}")
-    except (OverflowError, RecursionError):
+    except OverflowError, RecursionError:
         raise re.error("the pattern is too large") from None
 
 

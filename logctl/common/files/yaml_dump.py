@@ -33,10 +33,10 @@ def _is_emitted_alike(value: object) -> bool:
 
 def _quick_dumper() -> type[yaml.CSafeDumper]:
     """Return libyaml's dumper, with shortcuts for strings in the two steps that still run in Python."""
-    tag_of: Callable[..., object] = lru_cache(maxsize=1024)(yaml.resolver.Resolver().resolve)
+    tag_of: Callable[..., str] = lru_cache(maxsize=1024)(yaml.resolver.Resolver().resolve)
 
     class QuickDumper(yaml.CSafeDumper):
-        def resolve(self, kind: type[yaml.Node], value: object, implicit: bool | tuple[bool, bool]) -> object:
+        def resolve(self, kind: type[yaml.Node], value: object, implicit: bool | tuple[bool, bool]) -> str:
             return tag_of(kind, value if kind is yaml.ScalarNode else None, implicit)
 
         def represent_data(self, data: object) -> yaml.Node:

@@ -233,7 +233,7 @@ def load(text: str, source: str, hint: str = "") -> Any:
                     raise UsageError(f"{source}:{key.line}: the field {key.value!r} is given twice", hint)
                 fields[name] = plain(value)
             return fields
-        tag = types.resolve(yaml.ScalarNode, node.value, (not node.is_text, False))  # type: ignore[no-untyped-call]
+        tag = types.resolve(yaml.ScalarNode, node.value, (not node.is_text, False))
         try:
             if tag == f"{_STANDARD}float":
                 return GivenFloat(node.value.replace("_", "").replace(".inf", "inf").replace(".nan", "nan"))

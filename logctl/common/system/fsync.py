@@ -64,7 +64,7 @@ def _sync_file_range() -> Callable[[int, int, int, int], int] | None:
         import ctypes
 
         call = ctypes.CDLL(None).sync_file_range
-    except (ImportError, OSError, AttributeError):
+    except ImportError, OSError, AttributeError:
         return None
     call.argtypes = ctypes.c_int, ctypes.c_int64, ctypes.c_int64, ctypes.c_uint
     return call

@@ -25,7 +25,7 @@ def disk_bytes() -> tuple[int | None, int | None]:
     try:
         values = dict(line.split(": ") for line in Path("/proc/self/io").read_text(encoding="ascii").splitlines())
         return int(values["read_bytes"]), int(values["write_bytes"])
-    except (OSError, KeyError, ValueError):
+    except OSError, KeyError, ValueError:
         return None, None
 
 
@@ -38,7 +38,7 @@ def start_and_memory() -> tuple[float | None, int | None, int | None]:
         boot_seconds = int(Path("/proc/stat").read_bytes().partition(b"\nbtime ")[2].split(maxsplit=1)[0])
         start_seconds = boot_seconds + int(fields[19]) / os.sysconf("SC_CLK_TCK")
         return start_seconds, int(fields[20]), int(fields[21]) * os.sysconf("SC_PAGE_SIZE")
-    except (OSError, IndexError, ValueError):
+    except OSError, IndexError, ValueError:
         return None, None, None
 
 

@@ -6,14 +6,12 @@ import math
 import sys
 import time
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 _SLICE_S: Final = 0.1
 
-Result = TypeVar("Result")
 
-
-def wait_interruptibly(wait: Callable[[float | None], Result], timeout_s: float | None = None) -> Result:
+def wait_interruptibly[Result](wait: Callable[[float | None], Result], timeout_s: float | None = None) -> Result:
     """Return `wait(timeout_s)`. Like `Event.wait`, the function must return a false value when its time is over."""
     if sys.platform != "win32":
         return wait(timeout_s)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from logctl.engine.log.disk import DiskFault
 
@@ -16,9 +16,6 @@ class Component(Protocol):
 
     def next_deadline_ms(self) -> int | None:
         """When `tick` is due if nothing else happens before; None: not before something else happens."""
-
-
-Added = TypeVar("Added", bound=Component)
 
 
 class ComponentList:
@@ -37,7 +34,7 @@ class ComponentList:
         self._has_exchanged = True
         """Since the deadline of the next exchange was determined: only an exchange changes it."""
 
-    def add(self, component: Added, *, exchanges: bool = False) -> Added:
+    def add[Added: Component](self, component: Added, *, exchanges: bool = False) -> Added:
         """`exchanges`: it communicates with other nodes, so that any request or response may give it work."""
         (self._exchanging if exchanges else self._timed).append(component)
         self._has_exchanged = True

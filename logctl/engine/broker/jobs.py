@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from logctl.common.errors import LogctlError
 
 UNLIMITED: Final = (1 << 63) - 1
-Result = TypeVar("Result")
 Rest = Callable[[int], None]
 """Work calls this between its steps, with the bytes that the next step transfers. It waits as the pool's rate requires,
 and raises `JobCancelled`."""
@@ -23,7 +22,7 @@ class JobCancelled(Exception):
     """The job is not wanted any more, or the node stops."""
 
 
-class PooledJob(Generic[Result]):
+class PooledJob[Result]:
     """One of `done` and `failed` is called on the broker's thread. A cancelled job ends with `failed`, unless its work
     was complete."""
 
@@ -101,7 +100,7 @@ class JobPool:
     def queued(self) -> int:
         return len(self._queue)
 
-    def submit(
+    def submit[Result](
         self, work: Callable[[Rest], Result], done: Callable[[Result], None], failed: Callable[[LogctlError], None]
     ) -> PooledJob[Result]:
         job = PooledJob(self, work, done, failed)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory, Watcher
 
@@ -33,17 +33,14 @@ class ChannelItem(Protocol):
         """False once the item must not be sent any more."""
 
 
-Item = TypeVar("Item", bound=ChannelItem)
-
-
 @dataclass(slots=True)
-class _Queue(Generic[Item]):
+class _Queue[Item: ChannelItem]:
     items: list[Item] = field(default_factory=list)
     is_in_flight: bool = False
     timeout_ms: int = FIRST_TIMEOUT_MS
 
 
-class NodeChannel(Watcher, Generic[Item]):
+class NodeChannel[Item: ChannelItem](Watcher):
     """`build` makes the request for some items. `deliver` gets them with the response, or with None. Items share a
     request only if `kind_of` returns the same for them."""
 

@@ -253,7 +253,7 @@ class ProducePath:
             ):
                 return GENERAL
             appended = replica.append(view[position:end], acks, now_ms)
-        except (IndexError, MalformedMessage, struct.error, WireError):
+        except IndexError, MalformedMessage, struct.error, WireError:
             return GENERAL
         if appended.duplicate:
             return GENERAL

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.refused_batches import RefusedBatches
 
@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from logctl.engine.broker.client_table import TrackedClient
     from logctl.security.sasl.login_session import LoginSession
     from logctl.wire.schema import Message
-
-Body = TypeVar("Body", bound="Message")
 
 
 class Signal(Enum):
@@ -102,7 +100,7 @@ HERE: Final = Peer(-1, "here", 0, at_controller=True)
 
 
 @dataclass(slots=True, eq=False)
-class Request(Generic[Body]):
+class Request[Body: Message]:
     """A decoded request. Identity, not equality, distinguishes two requests."""
 
     api_key: int

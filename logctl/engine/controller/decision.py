@@ -8,12 +8,10 @@ called it appends the records, replays them, and gives the response once they ar
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from logctl.engine.controller.image import EMPTY, Image
 from logctl.engine.controller.topic_configs import TopicConfigReader
-
-Response = TypeVar("Response")
 
 
 class TokenSettings(NamedTuple):
@@ -63,7 +61,7 @@ class Controller(NamedTuple):
         return TopicConfigReader(self.image, self.rules.server_values)
 
 
-class Decision(NamedTuple, Generic[Response]):
+class Decision[Response](NamedTuple):
     """`records` are appended together: all of them are committed or none. `response` leaves when they are."""
 
     records: list[Any]

@@ -148,7 +148,7 @@ def read_single_offset(disk: Disk, path: str) -> int | None:
     """Return the offset in a file that holds nothing else, or None if the file is missing or damaged."""
     try:
         return int(disk.read_file(path))
-    except (DiskFault, ValueError):
+    except DiskFault, ValueError:
         return None
 
 

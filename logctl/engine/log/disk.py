@@ -525,7 +525,7 @@ def _syncfs() -> Callable[[int], None] | None:
         import ctypes
 
         call = ctypes.CDLL(None, use_errno=True).syncfs
-    except (ImportError, OSError, AttributeError):
+    except ImportError, OSError, AttributeError:
         return None
 
     def sync(fd: int) -> None:

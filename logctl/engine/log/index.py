@@ -124,10 +124,10 @@ class GrowingIndex:
         self.written_offsets, self.written_times, self.stale = len(self.offsets), len(self.times), False
 
     def offset_entries(self, first: int) -> bytes:
-        return b"".join(map(OFFSET_ENTRY.pack, self.offsets[first:], self.positions[first:]))
+        return b"".join(map(OFFSET_ENTRY.pack, self.offsets[first:], self.positions[first:], strict=False))
 
     def time_entries(self, first: int) -> bytes:
-        return b"".join(map(TIME_ENTRY.pack, self.times[first:], self.time_offsets[first:]))
+        return b"".join(map(TIME_ENTRY.pack, self.times[first:], self.time_offsets[first:], strict=False))
 
 
 def load(disk: Disk, path: str, time_path: str, *, may_be_untimed: bool = False) -> GrowingIndex | None:

@@ -37,7 +37,7 @@ def marked_start_offset(disk: Disk, directory: str) -> int | None:
     """None for a file that a power failure has torn. Raises DiskFault."""
     try:
         return int(parse_lines(disk.read_file(f"{directory}/{MARK}"), 1)[0][0])
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return None
 
 

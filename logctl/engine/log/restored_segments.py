@@ -107,5 +107,5 @@ def marked_offset(disk: Disk, path: str) -> int | None:
     """Where the segments begin that were taken back and may not be on other replicas yet. Raises DiskFault."""
     try:
         return int(parse_lines(disk.read_file(f"{path}/{MARK}"), 1)[0][0])
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return None

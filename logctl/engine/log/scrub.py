@@ -86,7 +86,7 @@ class Scrub:
         self._producers: ProducerStates | None = None
         """As of the current segment's base, if a snapshot has them."""
 
-    def steps(self) -> Generator[int | SegmentFindings, None, None]:
+    def steps(self) -> Generator[int | SegmentFindings]:
         """Yields the bytes that each step has read, and the findings after each segment. Raises DiskFault."""
         sizes = self.plan.sizes
         if sizes is None:

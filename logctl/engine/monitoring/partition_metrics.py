@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from logctl.common.metrics.exposition import Family
 from logctl.engine.broker.partitions.traffic import TopicTraffic, TrafficByTopic
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
     from logctl.engine.controller.image import Image
 
-T = TypeVar("T")
 
 _CHUNK_LENGTH: Final = 250
 """Partitions or topics whose lines are written without a pause."""
@@ -137,5 +136,5 @@ def _of_topics(topics: dict[str, bytes], image: Image, traffic: TrafficByTopic) 
     yield from families.values()
 
 
-def _chunks(items: list[T]) -> Iterator[list[T]]:
+def _chunks[T](items: list[T]) -> Iterator[list[T]]:
     return (items[start : start + _CHUNK_LENGTH] for start in range(0, len(items), _CHUNK_LENGTH))

@@ -21,11 +21,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from time import monotonic, perf_counter
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from logctl.engine.network.event_loop import asyncio
 
-_Ready = TypeVar("_Ready")
 _EVENTS_MAX: Final = 32
 
 
@@ -38,7 +37,7 @@ class LoopTimes:
         self.idle_s = 0.0
         self.woke_s = perf_counter()
 
-    def timed(self, wait: Callable[..., _Ready], *args: object) -> _Ready:
+    def timed[Ready](self, wait: Callable[..., Ready], *args: object) -> Ready:
         """Count the time of `wait(*args)` as idle."""
         begun_s = perf_counter()
         ready = wait(*args)

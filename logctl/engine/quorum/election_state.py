@@ -62,7 +62,7 @@ def static_voters(data: bytes) -> set[int]:
     """Return the ids of the voters that the file names; empty for a dynamic quorum and for a damaged file."""
     try:
         return {_number(voter, "voterId") for voter in json.loads(data)["currentVoters"]}
-    except (ValueError, KeyError, TypeError, AttributeError, DamagedState):
+    except ValueError, KeyError, TypeError, AttributeError, DamagedState:
         return set()
 
 

@@ -31,7 +31,7 @@ _PAUSE_S: Final = 4.0
 """How long no other fault is injected, while the records of a partition depend on its other replicas."""
 _OWN_TOPICS: Final = "__"
 
-Script = Generator[float | Callable[[], object], None, None]
+Script = Generator[float | Callable[[], object]]
 """Yields seconds to wait, or a condition to wait for."""
 
 EVENTS: Final = {

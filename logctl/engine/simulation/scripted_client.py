@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from logctl.engine.simulation.client_ledger import Partition
 from logctl.engine.simulation.clients import SimulatedClient, SimulationContext
@@ -50,8 +50,7 @@ class ScriptedRequest(NamedTuple):
     code_of: Callable[[Any], int] = lambda response: response.error_code
 
 
-Result = TypeVar("Result")
-Script = Generator[ScriptedRequest | None, Any, Result]
+type Script[Result] = Generator[ScriptedRequest | None, Any, Result]
 """Yields a call and gets the response, which is None without a connection; or yields None to wait for a turn."""
 
 

@@ -70,7 +70,7 @@ class CleanerProcess:
             assert process.stdout is not None
             _send(process.stdin, plan if begins else None)
             answer: _Answer = _Unpickler(process.stdout, local).load()
-        except (AssertionError, EOFError, OSError, ValueError, pickle.UnpicklingError):
+        except AssertionError, EOFError, OSError, ValueError, pickle.UnpicklingError:
             self.close()
             hint = "Check the kernel log for an out-of-memory kill of the log cleaner process"
             reason = "the log cleaner process has ended" + (f" with status {process.returncode}" if process else "")
@@ -174,7 +174,7 @@ def main() -> None:
     while True:
         try:
             plan = _Unpickler(requests, local).load()
-        except (EOFError, pickle.UnpicklingError):  # the node has ended, perhaps within a request
+        except EOFError, pickle.UnpicklingError:  # the node has ended, perhaps within a request
             return
         cleaning = cleaning if plan is None else Cleaning(plan)
         assert cleaning is not None

@@ -280,7 +280,7 @@ class ApacheNodes:
         """Stop the nodes just started: in order, if that is quick, else at once."""
         try:
             stop(self._running(), _STOP_STARTED_S, lambda node, took_s: None, self._is_gone, stop_signal)
-        except (DeadlineExceeded, KeyboardInterrupt, OSError):
+        except DeadlineExceeded, KeyboardInterrupt, OSError:
             pass
         finally:
             self.end_at_once()
@@ -371,7 +371,7 @@ def _leader_of(nodes: Sequence[LocalNode]) -> int:
         try:
             state = json.loads((Path(node.log_dir) / "__cluster_metadata-0" / "quorum-state").read_text("utf-8"))
             known.append((int(state["leaderEpoch"]), int(state["leaderId"])))
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             continue
     return max(known)[1]
 

@@ -88,7 +88,7 @@ def _controller_command(node: LocalNode) -> list[str]:
             return []
         command = os.fsdecode((process / "cmdline").read_bytes()).removesuffix("\0").split("\0")
         pairs = properties.read(str(files_of(Path(node.log_dir)).properties))
-    except (OSError, UsageError):
+    except OSError, UsageError:
         return []
     if MAIN_CLASS not in command:
         return []

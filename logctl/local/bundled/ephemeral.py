@@ -124,7 +124,7 @@ def _sweep_one(path: Path) -> bool:
             return False
         shutil.rmtree(path, ignore_errors=True)
         return True
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     finally:
         os.close(mark)

@@ -144,7 +144,7 @@ def _file_entries(file: Path) -> list[ConfigFileEntry]:
     """Return the settings of a file that may be absent. Raises UsageError."""
     try:
         file.open("rb").close()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return []
     except OSError as error:
         raise UsageError(

@@ -56,7 +56,7 @@ def _java_candidates() -> list[Path]:
 def _java_version(binary: Path) -> int:
     try:
         answer = subprocess.run([binary, "-version"], capture_output=True, text=True, timeout=30, check=False)
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return 0
     match = re.search(r'version "(?:1\.)?(\d+)', answer.stderr + answer.stdout)
     return int(match[1]) if match else 0

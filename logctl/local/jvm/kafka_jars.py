@@ -102,7 +102,7 @@ def installed(version: str) -> Installed | None:
         return Installed(version, "maven", lib, sorted(lib.glob("*.jar")), missing_jar(lib))
     try:
         home = Path((folder / "home").read_text(encoding="utf-8").strip())
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return None
     try:
         return Installed(version, "distribution", home, distribution_jars(home))

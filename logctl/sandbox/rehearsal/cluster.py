@@ -107,7 +107,7 @@ class RehearsedCluster(NamedTuple):
         try:
             while node_id in self.session.cluster.refresh(deadline).brokers and not deadline.expired:
                 backoff.pause(deadline)
-        except (DeadlineExceeded, Unreachable):
+        except DeadlineExceeded, Unreachable:
             return  # no broker is left to ask
 
 

@@ -57,7 +57,7 @@ def default_document(avro: AvroType, default: Any) -> Any:
     """Return a field's default as the document that `avro_to_json` would write; None if it is missing or invalid."""
     try:
         return _default(avro, default)
-    except (ValueError, OverflowError, RecursionError, _NotCompilable):
+    except ValueError, OverflowError, RecursionError, _NotCompilable:
         return None
 
 

@@ -154,7 +154,7 @@ class _TemporalType(TypeCodec):
             if self._kind == "time":
                 return datetime.combine(_EPOCH, time.fromisoformat(text)) - _EPOCH
             return datetime.fromisoformat(text) - _EPOCH.replace(tzinfo=UTC if self._kind == "timestamp" else None)
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             raise expected(f'a {self._logical} like "{_TEMPORAL[self._logical][1]}", or an integer', text) from None
 
     def has_kind(self, value: Any) -> bool:

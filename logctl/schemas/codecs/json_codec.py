@@ -101,7 +101,7 @@ def _validate(schema: Any, data: bytes) -> None:
     with _cpu_limit(CPU_LIMIT_S + _CPU_S_PER_BYTE * len(data)):
         try:
             first = next(schema.validator.iter_errors(document), None)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise
         except Exception as error:  # an unresolved reference or an invalid pattern: no common class
             raise ValueError(f"the JSON schema cannot be applied: {shortened(str(error), 200)}") from None

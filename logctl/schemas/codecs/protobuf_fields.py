@@ -151,7 +151,7 @@ def _well_known_text(descriptor: Any, value: Any) -> Any:
         raise DataMisfit(f"{codec.shown(value)} is more precise than nanoseconds")
     try:
         json_format.ParseDict(value, message_factory.GetMessageClass(descriptor)())
-    except (json_format.Error, ValueError, TypeError, OverflowError):
+    except json_format.Error, ValueError, TypeError, OverflowError:
         raise expected(f"a {descriptor.name} like {_TEXTS[descriptor.full_name]}", value) from None
     return value
 
@@ -175,7 +175,7 @@ def _any(descriptor: Any, value: dict[str, Any], depth: int) -> dict[str, Any]:
     url = fields.pop("@type", None)
     try:
         packed = descriptor.file.pool.FindMessageTypeByName(codec.utf8(url).decode().rpartition("/")[2])
-    except (KeyError, DataMisfit):
+    except KeyError, DataMisfit:
         raise expected("the type URL of a message that the schema defines or imports", url).within("@type") from None
     if packed.full_name not in (*_TEXTS, *_FREE_JSON, _ANY) and packed.file.name != WRAPPERS_FILE:
         return {"@type": url, **checked_message(packed, fields, depth + 1)}

@@ -182,7 +182,7 @@ class _Builder:
 def _lookup(resolver: Any, reference: str) -> Any:
     try:
         return resolver.lookup(reference)
-    except (Unresolvable, ValueError, TypeError, AttributeError):
+    except Unresolvable, ValueError, TypeError, AttributeError:
         return None
 
 

@@ -70,7 +70,7 @@ def _compiles(pattern: str) -> bool:
     try:
         with ignoring(Warning):
             re.compile(pattern)
-    except (re.error, OverflowError, RecursionError, ValueError):
+    except re.error, OverflowError, RecursionError, ValueError:
         return False
     return True
 
@@ -82,7 +82,7 @@ def search(pattern: str, text: str, spend: Callable[[float], None]) -> bool | No
         return None
     try:
         return bool(_Matcher(text, spend).sequence(tree, set(range(len(text) + 1))))
-    except (_Undecided, RecursionError):
+    except _Undecided, RecursionError:
         return None
 
 
@@ -94,7 +94,7 @@ def _parse(pattern: str) -> Any:
     try:
         with ignoring(Warning):
             return _parser.parse(pattern)
-    except (OverflowError, RecursionError, ValueError):
+    except OverflowError, RecursionError, ValueError:
         raise re.error("it is too complex") from None
 
 

@@ -74,7 +74,7 @@ def _merge(option: WrittenOption, text: str, pool: Any) -> bool:
         # As in generated code, whose descriptors must find the same schema.
         if not any(field.GetOptions().retention == FieldOptions.RETENTION_SOURCE for field, _ in parsed.ListFields()):
             options.MergeFromString(parsed.SerializePartialToString())
-    except (text_format.Error, DecodeError, KeyError, ValueError, TypeError):
+    except text_format.Error, DecodeError, KeyError, ValueError, TypeError:
         return False
     return True
 

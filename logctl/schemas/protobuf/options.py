@@ -45,7 +45,7 @@ class OptionReader:
         name = options.DESCRIPTOR.full_name
         try:
             return GetMessageClass(self.pool.FindMessageTypeByName(name)).FromString(options.SerializePartialToString())
-        except (DecodeError, KeyError):
+        except DecodeError, KeyError:
             raise InvalidSchema(f"a custom option in {name} has a value that cannot be decoded") from None
 
 

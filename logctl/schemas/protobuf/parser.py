@@ -308,7 +308,7 @@ def _descriptor_text(text: str, references: Mapping[str, FileDescriptorProto]) -
 def _decode(text: str) -> FileDescriptorProto:
     try:
         file = FileDescriptorProto.FromString(base64.b64decode(text.strip() + "=="))
-    except (ValueError, DecodeError):
+    except ValueError, DecodeError:
         file = FileDescriptorProto()
     if not file.ListFields():
         raise InvalidSchema("line 1: the schema is neither .proto text nor a FileDescriptorProto in base64")

@@ -51,7 +51,7 @@ class IdentityProvider:
                     document = None if is_refused else json.loads(response.read(_RESPONSE_BYTES_MAX))
         except OSError as error:
             raise ValueError(str(error)) from None
-        except (HTTPException, ValueError, RecursionError):
+        except HTTPException, ValueError, RecursionError:
             raise ValueError("the response is not JSON over HTTP") from None
         if is_refused:
             raise HttpRefusal(response.status, response.reason)

@@ -99,7 +99,7 @@ def bearer_dialogue(token: str, extensions: Mapping[str, str]) -> OAuthDialogue:
 def _unverified_claims(token: str) -> dict[str, Any]:
     try:
         return dict(json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "==")))
-    except (IndexError, TypeError, ValueError):
+    except IndexError, TypeError, ValueError:
         return {}
 
 

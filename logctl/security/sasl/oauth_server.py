@@ -38,7 +38,7 @@ class JwtValidator(NamedTuple):
         """Raises LoginFailed. The expiry in the result is for the session to check."""
         try:
             claims = dict(jwt.decode(token, self._key_of, registry=_SIGNATURES).claims)
-        except (JoseError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
+        except JoseError, AttributeError, LookupError, RecursionError, TypeError, ValueError:
             raise LoginFailed("the OAuth token is not a JWT with a valid signature") from None
         self._check_claims(claims, now_ms)
         user = claims.get(self.subject_claim)

@@ -122,7 +122,7 @@ def _fields(token: bytes) -> dict[str, str]:
 def _base64(text: str) -> bytes:
     try:
         return base64.b64decode(text, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         raise _not_scram("the response is not valid base64") from None
 
 

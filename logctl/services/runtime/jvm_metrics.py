@@ -43,5 +43,5 @@ class JvmMetrics(ServiceMetrics):
             raise OperationFailed(f"{self.api_name} answers GET {self.status_path} with HTTP status {response.status}")
         try:
             return list(self.status_families(response.document))
-        except (AttributeError, LookupError, TypeError, ValueError):
+        except AttributeError, LookupError, TypeError, ValueError:
             raise OperationFailed(f"{self.api_name} answers GET {self.status_path} in an unknown format") from None

@@ -267,7 +267,7 @@ def _endpoints(service: Service, address: tuple[str, int] | None) -> Iterator[No
 def _run_until_stopped(service: Service, main: ServiceMain) -> None:
     try:
         main(service)
-    except (Cancelled, DeadlineExceeded, Unreachable):
+    except Cancelled, DeadlineExceeded, Unreachable:
         if not service.stopping.is_set():  # these are the errors of a cancelled deadline
             raise
 

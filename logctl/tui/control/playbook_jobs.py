@@ -65,7 +65,7 @@ class PlaybookJobRun(ChecklistRun):
         """Without a planned change there is nothing to guard; each change that the run comes upon is guarded itself."""
         return guard_decision(self._session, self.plan, answer) if self.plan.steps else GuardDecision(GuardVerdict.GO)
 
-    def events(self, answer: Confirmation) -> Generator[Event | str, None, None]:
+    def events(self, answer: Confirmation) -> Generator[Event | str]:
         """Carry it out. Raises as `PlaybookRun.events`."""
         front = PlaybookFront(self.approve, self._command, self._nodes, confirm_unplanned=self.approve)
         for event in PlaybookRun(self._session, self._playbook, self._values, front).events(self._planned):

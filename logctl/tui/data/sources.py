@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import lru_cache, partial
 from heapq import nlargest
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.tui.data.broker_figures import broker_figures, rate_facts
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from logctl.admin.topics.topics import FoundTopics
     from logctl.client.connection.link import Address
 
-Kept = TypeVar("Kept")
 _MANY_PARTITIONS: Final = 1000
 _LARGE_TIMEOUT_FACTOR: Final = 3
 _CHANGES_KEPT: Final = 200
@@ -186,7 +185,7 @@ def cluster_id_of(session: Session) -> str | None:
     return session.cluster.cluster_id
 
 
-def kept(session: Session, name: str, make: Callable[[], Kept]) -> Kept:
+def kept[Kept](session: Session, name: str, make: Callable[[], Kept]) -> Kept:
     """What compares looks is kept for its cluster under the name of its source, so that a source that is watched again
     goes on with it, whichever connection it has then."""
     key = name, cluster_id_of(session) or ""

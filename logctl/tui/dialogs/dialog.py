@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from typing import ClassVar, Final, TypeVar
+from typing import ClassVar, Final
 
 from textual import events
 from textual.screen import ModalScreen
 
-Answer = TypeVar("Answer")
-
 _SIZE_CLASSES: Final = frozenset({"-narrow", "-broad", "-short", "-tall"})
 
 
-class Dialog(ModalScreen[Answer]):
+class Dialog[Answer](ModalScreen[Answer]):
     """A screen in front of the view. It has the classes for the size of the terminal from the start: Textual sets them
     only after the first paint, and styles and arranges everything again then."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.charts.marks import listed_marks, mark_lines
@@ -14,7 +14,6 @@ from logctl.tui.widgets.styled import Line, side_by_side, table_lines
 if TYPE_CHECKING:
     from logctl.tui.view import Detail, PaneTable
 
-Part = TypeVar("Part")
 
 LEAST_CHART_LINES: Final = 5
 _FIRST_TEXT_LINES: Final = 3
@@ -80,7 +79,7 @@ def _wanted_lines(tables: Sequence[PaneTable]) -> int:
     return 2 + max(len(table.items) + (table.total > len(table.items)) for table in tables)
 
 
-def _in_rows(parts: Sequence[Part], width: int, least_cells: int) -> list[Sequence[Part]]:
+def _in_rows[Part](parts: Sequence[Part], width: int, least_cells: int) -> list[Sequence[Part]]:
     count = max(1, min(_MOST_IN_A_ROW, (width + GAP) // (least_cells + GAP)))
     return [parts[start : start + count] for start in range(0, len(parts), count)]
 

@@ -179,7 +179,7 @@ def load(path: Path) -> ClusterRecording:
             entry = _parsed(line)
             name, at_s = str(entry["source"]), max(last_s, float(entry["at_s"]))  # the clock may have been set back
             readings.setdefault(name, RecordedSource(name)).add(at_s, entry)
-        except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        except ValueError, KeyError, TypeError, AttributeError, RecursionError:
             damage = "the dashboard recording is damaged"
             break
         began_s, last_s = began_s or at_s, at_s
@@ -205,7 +205,7 @@ def _checked_header(path: Path, line: bytes) -> str:
         found = _parsed(line)
         is_ours = found["format"] == FORMAT
         version, cluster = int(found["version"]), str(found["cluster"])
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         is_ours = False
     if not is_ours:
         raise UsageError(

@@ -86,7 +86,7 @@ def _field_text(browsed: BrowsedRecord, field: RecordField, decoder: PayloadDeco
         return cell_text(data, _FIELD_LENGTH, decoder) if data is not None else None
     try:
         texts = decoder.texts_at(data, field.path, _FIELD_LENGTH)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return "(too large)" if browsed.is_cut else None
     return _on_one_line(", ".join(texts)[: 2 * _FIELD_LENGTH], _FIELD_LENGTH) if texts else None
 

@@ -66,7 +66,7 @@ class WriteRun(ChangeRun):
     def validate(self) -> None:
         check_target(self.session.cluster, self._target.topic, self._target.partition, self.session.deadline)
 
-    def events(self, answer: Confirmation) -> Generator[Event, None, None]:
+    def events(self, answer: Confirmation) -> Generator[Event]:
         """Write the record, with a new timestamp, and report its address."""
         refuse(self.guard_decision(answer._replace(can_ask=False)))
         session, target = self.session, self._target

@@ -108,7 +108,7 @@ class RecordTable(ItemTable):
         line = super()._line(index)
         if line is None:
             return None
-        return line._replace(texts=tuple(map(_beginning, line.texts, self._widths)))
+        return line._replace(texts=tuple(map(_beginning, line.texts, self._widths, strict=False)))
 
 
 def _beginning(text: str, width: int) -> str:

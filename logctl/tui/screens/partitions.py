@@ -98,7 +98,7 @@ def _rows(found: FoundTopics, topic: Topic, known: tuple[Topic, list[Item]] | No
     before, rows = known
     if before is topic:
         return rows
-    changed = list(compress(range(len(rows)), map(is_not, before.partitions, partitions)))
+    changed = list(compress(range(len(rows)), map(is_not, before.partitions, partitions, strict=False)))
     new_rows = _new_rows(found, topic._replace(partitions=tuple(partitions[index] for index in changed)))
     rows = rows.copy()
     for index, row in zip(changed, new_rows, strict=True):

@@ -93,7 +93,7 @@ class PlaybooksView(ResourceView):
     def detail(self, item: Item, width: int) -> Detail:
         try:
             lines = list(_about(_playbook(item["path"], Path(item["path"]).stat().st_mtime_ns)))
-        except (LogctlError, OSError):  # a recording of another machine, or a file that is being edited
+        except LogctlError, OSError:  # a recording of another machine, or a file that is being edited
             lines = [[(item["description"], "")]]
         return Detail(item["name"], [piece for line in lines for piece in wrapped(line, width, 2)])
 

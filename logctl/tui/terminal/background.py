@@ -38,7 +38,7 @@ class AnswerFilter:
             self._is_answered = True
             if colour := _COLOUR.match(answer[1]):
                 shares = [int(digits, 16) / (16 ** len(digits) - 1) for digits in colour.groups()]
-                self._on_answer(sum(map(float.__mul__, shares, _LUMINANCE_WEIGHTS)) > 0.5)
+                self._on_answer(sum(map(float.__mul__, shares, _LUMINANCE_WEIGHTS, strict=False)) > 0.5)
             return text[: answer.start()] + text[answer.end() :]
         if unfinished := _UNFINISHED.search(text):
             text, self._held = text[: unfinished.start()], unfinished[0]

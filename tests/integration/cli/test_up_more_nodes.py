@@ -129,7 +129,6 @@ def test_a_command_that_was_killed_at_any_step_is_finished_by_the_next(folder: P
 
 def test_a_folder_of_the_released_version_grows_with_its_records_and_groups(tmp_path: Path, folder: Path) -> None:
     with tarfile.open(Path(__file__).parents[2] / "released" / "v0.1" / "data.tar.xz") as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
         archive.extractall(tmp_path)
     (tmp_path / "one").rename(folder)
     answers = tmp_path / "answers" / "one"

@@ -51,7 +51,7 @@ class Group:
         """The first commit of all meets a coordinator that has yet to make its topic."""
         try:
             self.committed.put(self.topic, {0: 5, 1: 5})
-        except (AssertionError, WireError):
+        except AssertionError, WireError:
             return False
         return True
 

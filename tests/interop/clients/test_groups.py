@@ -249,7 +249,7 @@ class Watch:
             began = time.monotonic()
             try:
                 offsets = self._committed.look()
-            except (OSError, WireError):
+            except OSError, WireError:
                 continue  # the node is down, or not ready
             self.seen.append((began, offsets))
             self.events.append(Event(time.monotonic(), COMMITTED, offsets))

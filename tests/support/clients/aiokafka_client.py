@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from support.clients import (
@@ -22,8 +22,6 @@ from support.clients import (
 )
 from support.clients.event_loops import close_loop
 
-Result = TypeVar("Result")
-
 
 class Aiokafka:
     name = "aiokafka"
@@ -39,7 +37,7 @@ class Aiokafka:
         self._thread.join()
         close_loop(self._loop)
 
-    def run(self, work: Coroutine[Any, Any, Result]) -> Result:
+    def run[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result()
 
     def sender(self, bootstrap: str, sending: Sending) -> AiokafkaSender:

@@ -21,7 +21,7 @@ from logctl.common.system import folders
 from logctl.local import apache
 from logctl.local.jvm.kafka_jars import LOG4J
 
-QUIXSTREAMS: Final = "quixstreams==3.28.1"
+QUIXSTREAMS: Final = "quixstreams==3.28.2"
 """It needs an older confluent-kafka than the other tests, so it has an environment of its own."""
 _PINS: Final = Path(__file__).parents[3] / ".ci" / "constraints-quixstreams.txt"
 CONNECT: Final = "4.3.1"

@@ -11,7 +11,7 @@ from concurrent.futures import Future
 from itertools import count
 from pathlib import Path
 from types import TracebackType
-from typing import Any, TypeVar
+from typing import Any
 
 from support.fakes.in_memory_broker import NODE, InMemoryBroker, registered
 
@@ -22,8 +22,6 @@ from logctl.engine.network.server import Server
 from logctl.wire.api import API
 from logctl.wire.frames import read_response_header, request_frame
 from logctl.wire.schema import Message
-
-T = TypeVar("T")
 
 
 class LiveServer:
@@ -60,7 +58,7 @@ class LiveServer:
             self._thread.join(10)
             self._loop.close()
 
-    def run(self, action: Callable[[], T]) -> T:
+    def run[T](self, action: Callable[[], T]) -> T:
         """Do something on the server's own thread."""
         done: Future[T] = Future()
 

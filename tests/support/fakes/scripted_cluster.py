@@ -33,7 +33,7 @@ from logctl.wire.records import NewRecord, build_batch
 from logctl.wire.schema import Message
 
 Step = float | Callable[[], Any]
-Script = Generator[Step, None, None]
+Script = Generator[Step]
 
 TOPIC = "orders"
 COORDINATOR_OF_A_GROUP = FindCoordinatorRequest(key_type=0, coordinator_keys=["billing"])

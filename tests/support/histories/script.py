@@ -13,7 +13,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from time import time
-from typing import Any, TypeVar
+from typing import Any
 
 from support.clusters.engines import Node
 from support.fakes.live_server import Client
@@ -34,7 +34,6 @@ from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, T
 from logctl.wire.records import NewRecord, Record, build_batch, iter_batches, iter_records, read_header
 from logctl.wire.schema import Message
 
-Result = TypeVar("Result")
 History = Callable[["Script"], None]
 
 SETTINGS = {
@@ -175,7 +174,7 @@ class Script:
         yield
         del self.lines[length:]
 
-    def until(self, step: Callable[[], Result], condition: Callable[[Result], object]) -> Result:
+    def until[Result](self, step: Callable[[], Result], condition: Callable[[Result], object]) -> Result:
         """Repeat a step until its result meets the condition. Only the last attempt is written down."""
         length, results = len(self.lines), []
 

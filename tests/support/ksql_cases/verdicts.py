@@ -16,7 +16,7 @@ def same(actual, wanted):
         names = [k if k in actual else k.upper() for k in wanted]
         return all(n in actual and same(actual[n], v) for n, v in zip(names, wanted.values(), strict=True))
     if isinstance(wanted, list):
-        return isinstance(actual, list) and len(actual) == len(wanted) and all(map(same, actual, wanted))
+        return isinstance(actual, list) and len(actual) == len(wanted) and all(map(same, actual, wanted, strict=False))
     if isinstance(wanted, bool) or isinstance(actual, bool) or wanted is None or actual is None:
         return actual is wanted
     if isinstance(wanted, str):

@@ -1,4 +1,4 @@
-"""The fast formatter of JSON gives the text of the standard library."""
+"""JSON that is formatted in pieces gives the text of the standard library."""
 
 import json
 
@@ -15,6 +15,7 @@ VALUES = st.recursive(
 
 
 @pytest.mark.slow
-@given(VALUES, st.booleans())
-def test_the_text_equals_that_of_json_dumps(value, ensure_ascii):
-    assert "".join(indented_pieces(value, ensure_ascii)) == json.dumps(value, indent=2, ensure_ascii=ensure_ascii)
+@given(VALUES, st.booleans(), st.integers(1, 3))
+def test_the_text_equals_that_of_json_dumps(value, ensure_ascii, entries):
+    pieces = indented_pieces(value, ensure_ascii, entries=entries)
+    assert "".join(pieces) == json.dumps(value, indent=2, ensure_ascii=ensure_ascii)

@@ -181,7 +181,7 @@ def test_lz4_is_unpacked_in_place_only_where_it_fits() -> None:
 def lz4_content(data: bytes, read: Callable[[bytes], object]) -> bytes | None:
     try:
         return bytes(read(data))
-    except (DecompressionFailed, cramjam.DecompressionError):
+    except DecompressionFailed, cramjam.DecompressionError:
         return None
 
 

@@ -62,7 +62,7 @@ def plain_summary(batch: bytearray) -> RecordSummary | None:
                 return None
             times.append(header.base_timestamp + delta)
             keyless += [index] * (key_length < 0)
-    except (IndexError, OverflowError, InvalidRecord):
+    except IndexError, OverflowError, InvalidRecord:
         return None
     return RecordSummary(keyless, min(times), max(times)) if end == len(data) else None
 

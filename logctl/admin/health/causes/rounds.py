@@ -90,7 +90,7 @@ def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthRepor
                 is_conclusive = report is None or not was_cut_short(newest.view, report.view, session.deadline)
                 if is_conclusive or newest.verdict == "healthy":
                     report = newest
-            except (Unreachable, DeadlineExceeded):
+            except Unreachable, DeadlineExceeded:
                 if report is None and session.deadline.expired:
                     raise
             if report is not None and (_is_settled(report) or session.deadline.expired):

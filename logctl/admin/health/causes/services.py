@@ -131,7 +131,7 @@ def _http_findings(
     """Call `read` if the service's address is known, and turn its errors into findings."""
     try:
         return None if find_service(session, kind) is None else read()
-    except (Cancelled, LocalServiceDown):
+    except Cancelled, LocalServiceDown:
         raise
     except AccessDenied as error:
         title = f"the {kind.title}"

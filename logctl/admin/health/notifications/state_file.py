@@ -51,9 +51,9 @@ class WatchStateFile:
             self.told_ms = {key: int(at_ms) for key, at_ms in dict(stored.get("told_ms", {})).items()}
             problems = [Problem(**fields) for fields in stored["problems"]]
             return after_restart(WatchState(problems, [ProblemEvent(**fields) for fields in stored["outbox"]]))
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             pass
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             self._warn(f"cannot read {self.path}, so the present problems are announced again")
         return WatchState()
 

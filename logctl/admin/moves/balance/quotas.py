@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from functools import lru_cache
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
-_Key = TypeVar("_Key")
 _SAME_SIZE_PERCENT: Final = 2
 """Disks of one model report slightly different capacities."""
 _ROUNDING: Final = 0.05
@@ -28,9 +27,9 @@ def unequal_capacities(capacities: Mapping[int, int], brokers: Collection[int]) 
     return sizes if 0 < smallest * (100 + _SAME_SIZE_PERCENT) < largest * 100 else {}
 
 
-def apportion(total: float, claims: Mapping[_Key, Claim]) -> dict[_Key, float]:
+def apportion[Key](total: float, claims: Mapping[Key, Claim]) -> dict[Key, float]:
     """Divide `total` by weight. What a limit adds to a part or takes from it is divided among the other parts."""
-    parts: dict[_Key, float] = {}
+    parts: dict[Key, float] = {}
     while free := {key: claim for key, claim in claims.items() if key not in parts}:
         level = (total - sum(parts.values())) / sum(claim.weight for claim in free.values())
         limited = {key: min(max(level * claim.weight, claim.least), claim.most) for key, claim in free.items()}

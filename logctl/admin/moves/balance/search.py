@@ -42,7 +42,7 @@ class _Search:
         self._origin = origin
         self._order = sorted(movable, key=layout.weights.__getitem__, reverse=True)
         self._best = [layout.replicas[index] for index in self._order]
-        copied_bytes = sum(map(self._copied_bytes, self._order, self._best))
+        copied_bytes = sum(map(self._copied_bytes, self._order, self._best, strict=False))
         self._best_bytes = copied_bytes if are_reached(layout, shares) else inf
         self._options = [self._options_of(index) for index in self._order]
         self._weight_left = [*accumulate((layout.weights[index] for index in reversed(self._order)), initial=0)][::-1]

@@ -13,11 +13,11 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.engine.broker.coordinators.batches import batch_of_one
 from logctl.engine.broker.coordinators.result import CoordinatorResult, PendingReply
-from logctl.engine.broker.coordinators.shard import CoordinatorTopic, ShardType
+from logctl.engine.broker.coordinators.shard import CoordinatorShard, CoordinatorTopic
 from logctl.engine.broker.partitions.purgatory import DelayedOperation
 from logctl.wire import compression, errors
 from logctl.wire.errors import WireError
@@ -67,7 +67,7 @@ class _Release(DelayedOperation):
         self._coordinator.on_timeout(now_ms)
 
 
-class CoordinatorPartition(Generic[ShardType]):
+class CoordinatorPartition[ShardType: CoordinatorShard]:
     """See above. `log_event(message)` writes to the node's log."""
 
     def __init__(

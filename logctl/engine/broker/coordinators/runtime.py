@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult, PendingReply
-from logctl.engine.broker.coordinators.shard import CoordinatorTopic, ShardType
+from logctl.engine.broker.coordinators.shard import CoordinatorShard, CoordinatorTopic
 from logctl.engine.controller.delta import Delta
 from logctl.engine.controller.image import Image
 from logctl.engine.log.disk import DiskFault
@@ -28,14 +28,13 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
 
-Result = TypeVar("Result")
 
 LOAD_BYTES_PER_TICK: Final = 256 << 10
 MAX_KEY_BYTES: Final = 0x7FFF
 _RETRY_MS: Final = 1000
 
 
-class CoordinatorRuntime(Generic[ShardType]):
+class CoordinatorRuntime[ShardType: CoordinatorShard]:
     """A subclass provides the state machine (`_new_shard`) and its expiry. `log_event(kind, message)` writes to the
     node's log."""
 
@@ -175,7 +174,7 @@ class CoordinatorRuntime(Generic[ShardType]):
         finally:
             self._settle(coordinator, result)
 
-    def change(
+    def change[Result](
         self, key: str, now_ms: int, act: Callable[[ShardType, CoordinatorResult], Result]
     ) -> tuple[CoordinatorPartition[ShardType], Result]:
         """As `run`, but the caller responds, with `when_durable` of the coordinator."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     from logctl.engine.broker.coordinators.result import CoordinatorResult, RecordToAppend
@@ -40,6 +40,3 @@ class CoordinatorShard(Protocol):
 
     def unload(self, result: CoordinatorResult) -> None:
         """The shard is not used any more: respond to the requests that it keeps."""
-
-
-ShardType = TypeVar("ShardType", bound=CoordinatorShard)

@@ -17,7 +17,7 @@ makes what it needs (a member, the group), and a tombstone of something unknown 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Generic, NamedTuple, Protocol, Self, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, Protocol, Self
 
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -65,11 +65,7 @@ class EpochGroupMember(Protocol):
     def without_whereabouts(self) -> Self: ...
 
 
-MemberType = TypeVar("MemberType", bound=EpochGroupMember)
-TargetType = TypeVar("TargetType")
-
-
-class EpochGroup(Generic[MemberType, TargetType]):
+class EpochGroup[MemberType: EpochGroupMember, TargetType]:
     """One group. `refresh_at_ms` and the timers are not in the log."""
 
     kind: ClassVar[str]

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from logctl.engine.broker.coordinators.timers import Timer
 from logctl.engine.broker.groups.classic import ClassicGroup
@@ -22,11 +22,8 @@ if TYPE_CHECKING:
     from logctl.engine.broker.groups.context import Group, GroupContext
     from logctl.engine.controller.image import Image
 
-GroupType = TypeVar("GroupType", bound=EpochGroup[Any, Any])
-Member = TypeVar("Member", bound=EpochGroupMember)
 
-
-class EpochGroupRules(Generic[GroupType]):
+class EpochGroupRules[GroupType: EpochGroup[Any, Any]]:
     """A subclass sets `group_type`, sets `max_size_setting` or overrides `max_size`, and provides `fence`."""
 
     group_type: type[GroupType]
@@ -84,7 +81,9 @@ class EpochGroupRules(Generic[GroupType]):
         most: int = self._context.settings.node_value(self.max_size_setting)
         return most
 
-    def succeed(self, result: CoordinatorResult, group: GroupType, former: Member, member_id: str) -> Member:
+    def succeed[Member: EpochGroupMember](
+        self, result: CoordinatorResult, group: GroupType, former: Member, member_id: str
+    ) -> Member:
         """A static member returns under a new member id, and takes over its former assignment and target."""
         target = group.target_of(former.member_id)
         self.stop_timers(group, former.member_id)

@@ -21,7 +21,7 @@ Records of types that are not served are passed over; they stay in the log.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from logctl.engine.broker.coordinators.result import (
     CoordinatorResult,
@@ -58,8 +58,6 @@ from logctl.wire.messages.sync_group import SyncGroupRequest
 from logctl.wire.stored.group_metadata import GroupMetadataKey
 from logctl.wire.stored.offset_commit import OffsetCommitKey
 
-RulesType = TypeVar("RulesType", bound=EpochGroupRules[Any])
-
 
 class Shard:
     """See above. `groups` and `offsets` may be read by others, and are written only here."""
@@ -80,7 +78,7 @@ class Shard:
         self._commits = Commits(context, self.offsets, self._rounds)
         self._rules: dict[str, EpochGroupRules[Any]] = {ConsumerGroup.kind: self._heartbeats}
 
-    def rules(self, rules_type: type[RulesType]) -> RulesType:
+    def rules[RulesType: EpochGroupRules[Any]](self, rules_type: type[RulesType]) -> RulesType:
         """The rules of one kind of group, which serve its requests."""
         return cast(RulesType, self._rules_of(rules_type.group_type.kind))
 

@@ -123,7 +123,7 @@ def _described(broker: Broker, replica: Replica) -> TieredPartitionState:
         state = TieredPartitionState(replica.partition, errors.NONE, replica.is_leader)
         if broker.tier is not None:
             _add_remote(state, broker.tier.partition_of(replica))
-    except (WireError, DiskFault):
+    except WireError, DiskFault:
         return TieredPartitionState(replica.partition, errors.KAFKA_STORAGE_ERROR)
     state.start_offset, state.local_start_offset = log.start_offset, log.local_start_offset
     state.end_offset, state.local_bytes = replica.high_watermark, log.size_bytes

@@ -101,7 +101,7 @@ class DamagedReplicas:
         try:
             log = replica.log
             description, segment = log.checks.damage_at(*suspicion), log.checks.segment_at(suspicion.base)
-        except (DiskFault, WireError):
+        except DiskFault, WireError:
             return  # the replica manager reports and handles a failing directory
         if not description or segment is None:
             return

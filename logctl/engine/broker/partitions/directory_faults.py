@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from logctl.engine.log.disk import DiskFault
 
@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.checkpoints import ReplicaLocation
     from logctl.engine.broker.partitions.log_dir_moves import LogDirMoves
     from logctl.engine.broker.partitions.log_dirs import LogDir
-
-Result = TypeVar("Result")
 
 
 class DirectoryFaults:
@@ -62,7 +60,7 @@ class DirectoryFaults:
             self._log_event("disk", f"Partition {location.place.folder} is not served: {fault.message}")
             self.fail(location.directory, fault)
 
-    def attempt(self, work: Callable[[], Result]) -> Result | None:
+    def attempt[Result](self, work: Callable[[], Result]) -> Result | None:
         """Run `work` and return its result. After a disk fault, log the reason and return None."""
         try:
             return work()

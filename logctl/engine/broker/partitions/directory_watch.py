@@ -159,7 +159,7 @@ class DirectoryWatch:
         if now_ms >= self._probe_ms and not self._is_probing and not self._has_ended:
             self._is_probing = True
             faults = [one.fault for one in self.directories]
-            self.run(lambda: list(map(_probe, self.directories, faults)))
+            self.run(lambda: list(map(_probe, self.directories, faults, strict=False)))
 
     def _is_any_closed(self) -> bool:
         return self._broker.metadata.log.failed is not None or any(one.failed for one in self.directories)

@@ -289,5 +289,5 @@ def _epoch_of_the_last_stop(disk: Disk, path: str) -> int:
     mark = f"{path}/{checkpoints.CLEAN_SHUTDOWN}"
     try:
         return int(json.loads(disk.read_file(mark))["brokerEpoch"]) if disk.exists(mark) else -1
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return -1

@@ -67,7 +67,7 @@ class HistoryGuard:
         offset = self._metadata.applied_offset
         if offset > self._isr_offset and any(map(_changes_isr, records or ())):
             self._store_isr_offset(offset)
-        if offset > self._applied_offset and not all(map(is_, _ADMINISTERED(old), _ADMINISTERED(new))):
+        if offset > self._applied_offset and not all(map(is_, _ADMINISTERED(old), _ADMINISTERED(new), strict=False)):
             self._applied_offset = offset
             with suppress(DiskFault):
                 self._disk.write_file(self._path, b"%d\n" % offset, durable=False)

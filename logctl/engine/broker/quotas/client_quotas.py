@@ -13,7 +13,7 @@ the server reads nothing more from the connection until then (KIP-219).
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.quotas.mutation_usage import MutationUsage
 from logctl.engine.broker.quotas.usage import QuotaUsage
@@ -30,10 +30,9 @@ _TIDY_FROM: Final = 1000
 _REFUSED_FROM: Final = {19: 6, 20: 5, 37: 3}
 """The versions of CreateTopics, DeleteTopics and CreatePartitions that can be answered THROTTLING_QUOTA_EXCEEDED."""
 Quotas = Mapping[QuotaEntity, Mapping[str, float]]
-Usage = TypeVar("Usage", bound=QuotaUsage)
 
 
-class QuotaTable(Generic[Usage]):
+class QuotaTable[Usage: QuotaUsage]:
     """One kind of limit: `key` is its name in Apache Kafka."""
 
     def __init__(self, key: str, usage_type: type[Usage], samples: int, sample_ms: int) -> None:

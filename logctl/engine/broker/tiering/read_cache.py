@@ -8,16 +8,15 @@ consumed, and each be fetched several times. New reads wait for room instead. Re
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from logctl.common.errors import LogctlError
 
-Value = TypeVar("Value")
 _PROTECTED_MS: Final = 1000
 _ABANDONED_MS: Final = 30_000
 
 
-class CacheEntry(Generic[Value]):
+class CacheEntry[Value]:
     """Without value and error it is being read. `is_ahead`: no consumer has asked for it yet."""
 
     __slots__ = ("error", "is_ahead", "size_bytes", "used_ms", "value")
@@ -34,7 +33,7 @@ class CacheEntry(Generic[Value]):
         return self.value is None and self.error is None
 
 
-class ReadCache(Generic[Value]):
+class ReadCache[Value]:
     def __init__(self, capacity_bytes: Callable[[], int]) -> None:
         self.size_bytes = 0
         self._capacity_bytes = capacity_bytes
@@ -109,5 +108,5 @@ class ReadCache(Generic[Value]):
         return entry
 
 
-def _is_unused(entry: CacheEntry[Value], now_ms: int, for_ms: int) -> bool:
+def _is_unused[Value](entry: CacheEntry[Value], now_ms: int, for_ms: int) -> bool:
     return not entry.is_pending and now_ms - entry.used_ms >= for_ms

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common.errors import LogctlError
 from logctl.engine.broker.tiering import blocks
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 _AHEAD_BLOCKS: Final = 8
 _LAYOUTS_BYTES: Final = 16 << 20
 _ERROR_BYTES: Final = 1024
-Cached = TypeVar("Cached", Block, SegmentLayout)
 
 
 class FetchRange(NamedTuple):
@@ -137,7 +136,7 @@ class RemoteReader:
             raise ReadPending
         return layout
 
-    def _cached(self, cache: ReadCache[Cached], key: Hashable) -> Cached | None:
+    def _cached[Cached: (Block, SegmentLayout)](self, cache: ReadCache[Cached], key: Hashable) -> Cached | None:
         """None if it is not being read. Raises ReadPending, WireError."""
         entry = cache.use(key, self._clock())
         if entry is not None and entry.error is not None:
@@ -213,7 +212,7 @@ class RemoteReader:
             work = partial(blocks.read_block, self._tier.store, layout.segment, start, end, lowest_offset)
             self._submit(partition, layout.segment, self.blocks, key, work)
 
-    def _submit(
+    def _submit[Cached: (Block, SegmentLayout)](
         self,
         partition: TieredPartition,
         segment: RemoteSegment,

@@ -101,7 +101,7 @@ class Cleaning:
         self.stats = CleaningStats()
         self.end_offset = plan.first_dirty_offset
         self._written: list[str] = []
-        self._steps: Generator[int | CleanedGroup, None, None] = self._run()
+        self._steps: Generator[int | CleanedGroup] = self._run()
 
     def advance(self) -> int | CleanedGroup | None:
         return next(self._steps, None)
@@ -112,7 +112,7 @@ class Cleaning:
             self.plan.disk.remove(path)
         self._written = []
 
-    def _run(self) -> Generator[int | CleanedGroup, None, None]:
+    def _run(self) -> Generator[int | CleanedGroup]:
         plan = self.plan
         keys = OffsetMap(plan.dirty_records, plan.dedupe_buffer_bytes, plan.load_factor)
         keys.latest = plan.first_dirty_offset - 1

@@ -108,7 +108,7 @@ def advanced(cleaning: Round) -> int | CleanedGroup | None:
     """`advance`, where a fault of the program is a WireError too: it may not end the node."""
     try:
         return cleaning.advance()
-    except (DiskFault, WireError):
+    except DiskFault, WireError:
         raise
     except Exception as error:
         raise WireError(UNKNOWN_SERVER_ERROR, f"this is an internal fault of the node: {error!r}") from error

@@ -104,7 +104,7 @@ def _has_queries(session: Session) -> bool:
     """Return whether the cluster is known to have SQL queries."""
     try:
         return bool(read_definitions(session.cluster, session.deadline).queries)
-    except (AccessDenied, OperationFailed, DeadlineExceeded):
+    except AccessDenied, OperationFailed, DeadlineExceeded:
         return False
 
 

@@ -123,7 +123,7 @@ class _TopicRestore:
         """Restore the topic, and return the sentence that reports the result."""
         try:
             return (yield from self._restore())
-        except (KeyboardInterrupt, GeneratorExit):
+        except KeyboardInterrupt, GeneratorExit:
             self._guard.interrupted(is_unfinished=self._is_unfinished)
             raise
         except LogctlError as error:

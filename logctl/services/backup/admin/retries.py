@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from logctl.admin.tier.store_contents import in_parallel
 from logctl.client.deadline import Backoff, Deadline
@@ -15,8 +15,6 @@ from logctl.common.errors import Cancelled
 from logctl.tier.store import ObjectStore, StoredObject, StoreFault
 
 _NOTE_INTERVAL_S: Final = 30.0
-_Item = TypeVar("_Item")
-_Result = TypeVar("_Result")
 
 
 class _Worker(threading.local):
@@ -27,12 +25,14 @@ class _Worker(threading.local):
 _worker: Final = _Worker()
 
 
-def parallel_requests(function: Callable[[_Item], _Result], items: Iterable[_Item], threads: int) -> Iterator[_Result]:
+def parallel_requests[Item, Result](
+    function: Callable[[Item], Result], items: Iterable[Item], threads: int
+) -> Iterator[Result]:
     """Yield the results in the order of the items. After an error or Ctrl-C, the threads stop their retries, which
     would otherwise delay the exit of the process."""
     abandoned = threading.Event()
 
-    def call(item: _Item) -> _Result:
+    def call(item: Item) -> Result:
         _worker.abandoned = abandoned
         return function(item)
 
@@ -70,7 +70,7 @@ class RetryingStore:
     def objects(self, folder: str) -> Iterator[StoredObject]:
         return iter(self._request(lambda: list(self._store.objects(folder))))
 
-    def _request(self, send: Callable[[], _Result]) -> _Result:
+    def _request[Result](self, send: Callable[[], Result]) -> Result:
         retries: Deadline | None = None
         backoff = Backoff()
         while True:

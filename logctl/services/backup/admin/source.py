@@ -100,7 +100,7 @@ class BackupSource:
         """The values that moves and compaction triggers have replaced; none if the journal cannot be read."""
         try:
             return read_temporary_settings(self._cluster)
-        except (AccessDenied, OperationFailed, UsageError):
+        except AccessDenied, OperationFailed, UsageError:
             return TemporarySettings()
 
     def _add(self, topic: Topic, settings: TopicSettings) -> None:

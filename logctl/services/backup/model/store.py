@@ -19,7 +19,7 @@ from contextlib import suppress
 from functools import lru_cache
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, Final, NamedTuple, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, Protocol
 
 from logctl.common.errors import OperationFailed, Unsupported
 from logctl.services.backup.model.extent_lists import ExtentList, ListedRange, Place, StoredIndex, split_index
@@ -37,12 +37,12 @@ _KEY: Final = re.compile(
 )
 READ_THREADS: Final = 8
 _POINT_THREADS: Final = 32
-_Item = TypeVar("_Item")
-_Result = TypeVar("_Result")
 
 
 class ParallelMap(Protocol):
-    def __call__(self, function: Callable[[_Item], _Result], items: Iterable[_Item], threads: int) -> Iterator[_Result]:
+    def __call__[Item, Result](
+        self, function: Callable[[Item], Result], items: Iterable[Item], threads: int
+    ) -> Iterator[Result]:
         """Yield the results in the order of the items."""
 
 
@@ -284,7 +284,7 @@ def _parsed(key: str, data: bytes | memoryview) -> Any:
     try:
         document = json.loads(gzip.decompress(data))
         version = document[_FORMAT_FIELD]
-    except (OSError, EOFError, zlib.error, ValueError, KeyError, TypeError):
+    except OSError, EOFError, zlib.error, ValueError, KeyError, TypeError:
         raise BackupDamaged(key, "is damaged") from None
     if version not in _READABLE_FORMATS:
         message = f"the backup's object {key} has format version {version}, and this logctl reads up to {_FORMAT}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial, update_wrapper
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from logctl.admin.changes.action import AnyAction, action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
@@ -39,7 +39,6 @@ from logctl.services.connect.admin.status import (
 )
 from logctl.services.connect.model.masking import revealed, secrets_in
 
-_Arguments = TypeVar("_Arguments", bound=ConnectorArguments)
 Result = tuple[str, State]
 """The message, and the state that was seen."""
 
@@ -158,8 +157,10 @@ def _check(api: ConnectApi, verb: str, arguments: Any) -> None:
         check_settings(api, f"connector.{verb}", arguments)
 
 
-def _action(verb: str, kind: str, perform: Callable[[ConnectApi, _Arguments], Result]) -> AnyAction:
-    def act(session: Session, arguments: _Arguments, dry: bool) -> Outcomes:
+def _action[Arguments: ConnectorArguments](
+    verb: str, kind: str, perform: Callable[[ConnectApi, Arguments], Result]
+) -> AnyAction:
+    def act(session: Session, arguments: Arguments, dry: bool) -> Outcomes:
         resource, api = Resource(kind, arguments["name"]), ConnectApi(session)
         outcomes = ExplainedOutcomes([resource])
         session.deadline.renew()

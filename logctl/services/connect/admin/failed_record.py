@@ -76,7 +76,7 @@ def _json_value(data: bytes) -> Any:
     try:
         text = data.decode(json.detect_encoding(data)).lstrip()
         return json.JSONDecoder(parse_constant=int).raw_decode(text)[0] if text else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return _NO_JSON
 
 

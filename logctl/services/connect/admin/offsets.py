@@ -107,7 +107,7 @@ def _file_entries(file: str) -> list[tuple[Any, Any]]:
     document = json_text.parse(read_text(file, "--file"), source_name(file), _FILE_HINT)
     try:
         return [(entry["partition"], entry["offset"]) for entry in document["offsets"]]
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         message = f"{source_name(file)}: a list `offsets` with `partition` and `offset` in each entry was expected"
         raise UsageError(message, _FILE_HINT) from None
 

@@ -59,7 +59,7 @@ def password_names(api: ConnectApi, plugin: str) -> list[str] | None:
     """None where the worker does not reveal the types of the plugin's settings."""
     try:
         return [name for name, entry in definitions_of(api, plugin).items() if entry.get("type") == "PASSWORD"]
-    except (AccessDenied, OperationFailed):
+    except AccessDenied, OperationFailed:
         return None
 
 

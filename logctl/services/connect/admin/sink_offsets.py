@@ -37,7 +37,7 @@ def check_sink_offsets(api: ConnectApi, connector: Connector, offsets: Mapping[s
         return (f"{unchecked}: the connector sets {_OTHER_BROKERS}",)
     try:
         return _compare(api, positions, api.deadline.at_most(min(_TIMEOUT_S, api.deadline.left_s / 3)))
-    except (Cancelled, UnknownPartitions):
+    except Cancelled, UnknownPartitions:
         raise
     except LogctlError as error:
         return (f"{unchecked}: {error.message}",)
@@ -69,7 +69,7 @@ def _positions(offsets: Mapping[str, str | None]) -> dict[tuple[str, int], int]:
         try:
             position = int(json.loads(value or "{}")["kafka_offset"])
             found[str(partition["kafka_topic"]), int(partition["kafka_partition"])] = position
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             continue
     return found
 

@@ -130,7 +130,7 @@ def find_plugin(home: Path, name: str) -> InstalledPlugin | None:
         source = PluginSource(name, fields["origin"], fields["digest"], fields["repository"])
         source = source._replace(only_converter=fields.get("only_converter", False))
         return InstalledPlugin(source, home / name, fields["classes"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 
@@ -219,5 +219,5 @@ def _classes_in(source: PluginSource, jar: Path) -> Iterator[str]:
                 with zipped.open(manifest) as file:
                     lines = file.read(_MANIFEST_MAX_BYTES).decode(errors="replace").splitlines()
                 yield from filter(None, (line.partition("#")[0].strip() for line in lines))
-    except (zipfile.BadZipFile, zlib.error, RuntimeError):
+    except zipfile.BadZipFile, zlib.error, RuntimeError:
         raise UsageError(f"cannot install {source.origin}: {jar.name} is damaged", "nothing was installed") from None

@@ -117,7 +117,7 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
 def _cluster_answers(service: Service) -> bool:
     try:
         service.cluster_metadata()
-    except (Unreachable, DeadlineExceeded):
+    except Unreachable, DeadlineExceeded:
         return False
     return True
 

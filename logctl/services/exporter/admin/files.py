@@ -61,7 +61,7 @@ def read_manifest(folder: Path) -> SetupManifest:
     try:
         document = json.loads((folder / _MANIFEST).read_bytes())
         interval_s, digests = document["interval_s"], document["digests"]
-    except (OSError, ValueError, KeyError, TypeError, RecursionError):
+    except OSError, ValueError, KeyError, TypeError, RecursionError:
         return SetupManifest()
     is_valid = type(interval_s) is int and interval_s > 0 and isinstance(digests, dict)
     return SetupManifest(interval_s, digests) if is_valid else SetupManifest()

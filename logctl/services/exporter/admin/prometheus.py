@@ -87,7 +87,7 @@ def password_files_in(targets: str) -> set[str]:
         return {
             str(file) for group in yaml.safe_load(targets) if (file := group.get("labels", {}).get(_PASSWORD_LABEL))
         }
-    except (yaml.YAMLError, TypeError, AttributeError):
+    except yaml.YAMLError, TypeError, AttributeError:
         return set()
 
 

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import Final, TypeVar
+from typing import Final
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.contexts import Context
@@ -42,8 +42,6 @@ from logctl.services.exporter.model.scope import GROUPS, HEALTH, METADATA, OFFSE
 from logctl.services.exporter.server.group_offsets import GroupCommits, read_commits, sample_of
 from logctl.services.exporter.server.health import HealthReader, TimedHealth
 from logctl.services.exporter.server.worker import ClusterWorker, PendingRead
-
-T = TypeVar("T")
 
 _METADATA_SHARE: Final = 0.75
 _DECLARATIONS_SHARE: Final = 0.2
@@ -227,7 +225,7 @@ class ClusterReader:
         self._groups.batch_jobs = batch_jobs_in(reading.mutes)
         reading.judged = [self._groups.judge(lag) for lag in sample]
 
-    def _pruned(self, work: Callable[[Cluster, Deadline], T]) -> Callable[[Cluster, Deadline], T]:
+    def _pruned[T](self, work: Callable[[Cluster, Deadline], T]) -> Callable[[Cluster, Deadline], T]:
         def run(cluster: Cluster, deadline: Deadline) -> T:
             _forget_deleted(cluster, self._topics)
             return work(cluster, deadline)

@@ -8,19 +8,17 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 
-T = TypeVar("T")
-
 _GRACE_S: Final = 0.5
 """How long a result is awaited after its deadline: requests that time out still return what other brokers sent."""
 
 
-class PendingRead(Generic[T]):
+class PendingRead[T]:
     def __init__(self, work: Callable[[Deadline], T], timeout_s: float) -> None:
         self.deadline = Deadline(timeout_s)
         self._end_s = time.monotonic() + timeout_s + _GRACE_S
@@ -55,7 +53,7 @@ class ClusterWorker:
         self._cluster = cluster
         self._latest: PendingRead[Any] | None = None
 
-    def start(self, work: Callable[[Cluster, Deadline], T], timeout_s: float) -> PendingRead[T]:
+    def start[T](self, work: Callable[[Cluster, Deadline], T], timeout_s: float) -> PendingRead[T]:
         """Raises DeadlineExceeded while an earlier read is still running."""
         if self._latest is not None and self._latest.thread.is_alive():
             raise DeadlineExceeded("the metrics exporter's previous request to the cluster is still running")
@@ -63,7 +61,7 @@ class ClusterWorker:
         pending.thread.start()
         return pending
 
-    def run(self, work: Callable[[Cluster, Deadline], T], timeout_s: float) -> T:
+    def run[T](self, work: Callable[[Cluster, Deadline], T], timeout_s: float) -> T:
         return self.start(work, timeout_s).result()
 
     def stop(self) -> None:

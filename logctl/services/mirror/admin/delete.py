@@ -82,7 +82,7 @@ class DeleteMirror(NamedTuple):
                 if RETENTION_MS in settings
             }
             return settings_plans(session, retentions)
-        except (AccessDenied, OperationFailed):
+        except AccessDenied, OperationFailed:
             if self.apply is not None:
                 raise
             return []

@@ -231,7 +231,7 @@ def schema_warnings(session: Session, reading: Session | None, mirror: FoundMirr
                 warnings += shared_ids_warnings(source, target, session.cluster.cluster_id or "")
                 warnings += wanted_subjects(source, target, mirror.definition, topics).warnings
             warnings += _with_source(reading, SchemaIdCheck(source, target), topics, mirror)
-    except (Cancelled, FailoverRefused):
+    except Cancelled, FailoverRefused:
         raise
     except LogctlError as error:
         warnings.append(f"it is unknown whether the target's registry has the records' schema ids: {error.message}")

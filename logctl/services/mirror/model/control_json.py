@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import OperationFailed
 from logctl.common.stored_fields import StoredFields
@@ -16,7 +16,6 @@ UNMATCHED_FIELDS: Final = StoredFields(UnmatchedRecords, "first end records")
 _TOPIC_IDS: Final = ("source_topic_id", "target_topic_id")
 _UNMATCHED: Final = ("source_only", "target_only")
 
-_Tuple = TypeVar("_Tuple", bound=NamedTuple)
 ControlEntry = tuple[str, bytes | None]
 """A key and its value; None deletes the key."""
 
@@ -50,10 +49,10 @@ def reading(mirror: str, kind: str) -> Iterator[None]:
         ) from None
 
 
-def from_fields(kind: type[_Tuple], fields: Mapping[str, Any]) -> _Tuple:
+def from_fields[TupleT: NamedTuple](kind: type[TupleT], fields: Mapping[str, Any]) -> TupleT:
     """A named tuple from the fields that this version knows."""
     make: Any = kind
-    made: _Tuple = make(**{name: value for name, value in fields.items() if name in kind._fields})
+    made: TupleT = make(**{name: value for name, value in fields.items() if name in kind._fields})
     return made
 
 

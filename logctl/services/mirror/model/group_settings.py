@@ -34,7 +34,7 @@ def read_group_settings(cluster: Cluster, groups: Collection[str], deadline: Dea
         return {}
     try:
         entities = [entity for entity in existing(cluster, "group", deadline) if entity.name in groups]
-    except (AccessDenied, NotOffered):
+    except AccessDenied, NotOffered:
         entities = [Entity("group", group) for group in sorted(groups)]
     settings: SettingsByGroup = {}
     for start in range(0, len(entities), _GROUPS_AT_ONCE):
@@ -58,7 +58,7 @@ def groups_without_offsets(
         return set()
     try:
         configured = {entity.name for entity in existing(source, "group", deadline)}
-    except (AccessDenied, NotOffered):
+    except AccessDenied, NotOffered:
         return None
     groups = {group for group in configured if group not in known and is_followed(definition, group)}
     listed = listed_groups(source, groups.__contains__, {}, deadline) if groups else {}

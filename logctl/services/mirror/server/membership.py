@@ -186,6 +186,6 @@ class MirrorMembership:
         try:
             fields = json.loads(assignment)
             return fields["slot"], tuple(fields["members"])
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             message = f"this mirror instance cannot parse its assignment from group {self._group}"
             raise OperationFailed(message) from None

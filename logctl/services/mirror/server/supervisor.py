@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from logctl.client.connection.client import keeping_to
 from logctl.client.connection.cluster_identity import ExpectedCluster
@@ -62,8 +62,6 @@ _HANDOVER_S: Final = 1.0
 """For the open transaction to commit before a rebalance; otherwise the next owner copies its records again."""
 _STOP_S: Final = 15.0
 _LAST_REQUEST_S: Final = 3.0
-
-_Result = TypeVar("_Result")
 
 
 def serve(service: Service, settings: MirrorSettings) -> None:
@@ -172,7 +170,7 @@ class MirrorSupervisor:
         self._patiently(lambda: self._topics.run_round(self._lifetime))
         self._service.log("start", f"Mirror {self._mirror} copies from {self._definition.source}")
 
-    def _patiently(self, step: Callable[[], _Result]) -> _Result:
+    def _patiently[Result](self, step: Callable[[], Result]) -> Result:
         """Repeat a step until both clusters answer. Raises refusals, and Cancelled."""
         logged = ""
         while not self._lifetime.cancelled:

@@ -98,7 +98,7 @@ def earlier_files(folder: Path) -> set[str]:
         return {
             str(entry["file"]) for subject in _manifest(folder).get("subjects", ()) for entry in subject["versions"]
         }
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         message = f"the manifest {folder / MANIFEST} of the earlier schema export is damaged"
         raise UsageError(message, "export the schemas to a new or empty folder") from None
 

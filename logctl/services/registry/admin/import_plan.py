@@ -146,7 +146,7 @@ class ExportComparison:
         named = f"{entry.subject}:{entry.version}"
         try:
             faults = self._loader.parse(entry.source).faults
-        except (MissingReference, RegistryRefusal):  # a conflict names the reference
+        except MissingReference, RegistryRefusal:  # a conflict names the reference
             return None
         except MissingLibrary as error:
             return f"schemas of the type {entry.source.schema_type} were not checked: {error.message}"
@@ -203,7 +203,7 @@ class ExportComparison:
         try:
             parse = self._loader.parse
             return first.text == second.text or parse(first).normalized_text == parse(second).normalized_text
-        except (InvalidSchema, MissingLibrary, MissingReference):
+        except InvalidSchema, MissingLibrary, MissingReference:
             return False
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from typing import Any, Final, NamedTuple, TypedDict, TypeVar
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, explained
@@ -39,7 +39,6 @@ from logctl.services.registry.admin.texts import diff_lines
 from logctl.services.registry.admin.verdict import judge, with_numbered_references
 
 _DIFF_LINES_MAX: Final = 200
-_Found = TypeVar("_Found")
 
 
 class SchemaArguments(TypedDict):
@@ -191,7 +190,7 @@ def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
 # -- actions -----------------------------------------------------------------------------------------------------------
 
 
-def until_visible(deadline: Deadline, read: Callable[[], _Found | None], change: str) -> _Found:
+def until_visible[Found](deadline: Deadline, read: Callable[[], Found | None], change: str) -> Found:
     """Another instance of the registry may answer before it has read the change. Raises DeadlineExceeded."""
     backoff = Backoff()
     while not (found := read()):

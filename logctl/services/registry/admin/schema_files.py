@@ -42,7 +42,7 @@ def _refuse_other_json(text: str, name: str) -> None:
     """JSON Schema accepts unknown keywords, so other documents would be registered as a schema that allows anything."""
     try:
         document = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return  # the parser reports the line
     if isinstance(document, list) or (isinstance(document, dict) and document.get("type") in _AVRO_TYPES):
         message = f"{name} looks like an Avro schema, but a .json file is read as JSON Schema"

@@ -18,7 +18,7 @@ def schema_lines(source: SchemaSource) -> list[str]:
     if source.schema_type != "PROTOBUF":
         try:
             return [neutral_json(line) for line in _laid_out(exact_json.loads(source.text), 0, "", "")]
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             pass
     return source.text.replace("\r\n", "\n").rstrip("\n").split("\n")
 

@@ -10,7 +10,7 @@ from logctl.schemas.registry_client import IMPORT, RegisteredVersion, RegistryRe
 from logctl.services.registry.admin.import_plan import SubjectGap, import_order
 from logctl.services.registry.admin.settings import MODE, import_mode
 
-WriteStep = Generator[RegisteredVersion, None, None]
+WriteStep = Generator[RegisteredVersion]
 
 
 class VersionWriter:

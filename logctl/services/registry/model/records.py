@@ -168,7 +168,7 @@ def _named_id(key_bytes: bytes, value_bytes: bytes, value: dict[str, Any]) -> in
 def _object(data: bytes, part: str) -> dict[str, Any]:
     try:
         found = json.loads(data.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         found = None
     if not isinstance(found, dict):
         raise UnusableRecord(f"its {part} is not a JSON object")

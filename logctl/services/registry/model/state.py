@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS
@@ -15,8 +15,6 @@ LATEST: Final = -1
 DEFAULT_LEVEL: Final = "BACKWARD"
 DEFAULT_MODE: Final = "READWRITE"
 _BARRIER_KEY: Final = records.BARRIER.encode()
-
-IndexKey = TypeVar("IndexKey")
 
 
 def checked_level(name: str) -> str:
@@ -220,7 +218,7 @@ def _guids_of(contents: Iterable[Content]) -> dict[str, Content]:
     return {guid: content for content in contents for guid in (content.guid, content.fallback_guid)}
 
 
-def _unindex(index: dict[IndexKey, list[Version]], key: IndexKey, version: Version) -> None:
+def _unindex[IndexKey](index: dict[IndexKey, list[Version]], key: IndexKey, version: Version) -> None:
     index[key].remove(version)
     if not index[key]:
         del index[key]

@@ -421,7 +421,7 @@ def _handler(registry: Registry, route: ApiRoute, forward: Forward | None) -> Ha
             return error_response(error.status, error.code, error.message)
         except web.HTTPRequestEntityTooLarge:
             return error_response(413, 413, f"The request body exceeds the limit of {arguments.MAX_BODY_BYTES:,} bytes")
-        except (ConnectionError, web.RequestPayloadError):
+        except ConnectionError, web.RequestPayloadError:
             return error_response(400, 400, "The request body was not received completely")
         except Exception:
             _log.exception("%s %s failed", request.method, request.raw_path)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Collection, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from aiohttp import web
 
@@ -33,8 +33,6 @@ _TAG_FIELDS: Final = ("schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaT
 _CONFIG_FIELDS: Final = (*UNSUPPORTED_CONFIG, "aliasForDeks")
 _INTEGER: Final = re.compile(r"-?[0-9]{1,10}")
 _ILLEGAL_IN_SUBJECT: Final = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
-
-Item = TypeVar("Item")
 
 
 def subject_of(request: web.Request) -> str:
@@ -114,7 +112,7 @@ def wants_other_format(request: web.Request, content: Content) -> bool:
     return asked == ("PROTOBUF", "serialized") or (asked == ("AVRO", "resolved") and bool(content.references))
 
 
-def page(request: web.Request, items: list[Item]) -> list[Item]:
+def page[Item](request: web.Request, items: list[Item]) -> list[Item]:
     """A limit below 1 means no limit."""
     offset, limit = request.query.get("offset", "0"), request.query.get("limit", "-1")
     if not (_INTEGER.fullmatch(offset) and _INTEGER.fullmatch(limit)) or int(offset) < 0:

@@ -23,7 +23,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from logctl.client.connection.client import Client
 from logctl.client.consuming.read_errors import UnreadableBatch
@@ -70,7 +70,6 @@ _LISTING_PATIENCE_S: Final = 2.0
 _LOGGED_SKIPS: Final = 20
 _PERMANENT: Final = frozenset(info.name for info in errors.ERRORS.values() if not info.retriable)
 
-Result = TypeVar("Result")
 Log = Callable[[str, str], None]
 """Takes the kind of an event and its message."""
 
@@ -387,7 +386,7 @@ class TopicStore:
             try:
                 async with asyncio.timeout(_LISTING_PATIENCE_S):
                     await self._check_other_registries()
-            except (LogctlError, TimeoutError):
+            except LogctlError, TimeoutError:
                 self._has_listing_failed = True
             _refuse_writes(self.other_registry)
 
@@ -562,7 +561,7 @@ class _ClusterThread:
         self.cluster = Cluster(new_client())
         self._executor = ThreadPoolExecutor(1, "cluster")
 
-    async def run(self, call: Callable[[Cluster], Result]) -> Result:
+    async def run[Result](self, call: Callable[[Cluster], Result]) -> Result:
         return await asyncio.wrap_future(self._executor.submit(call, self.cluster))
 
     def close(self) -> None:

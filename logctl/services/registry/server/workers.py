@@ -16,7 +16,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from queue import LifoQueue
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from logctl.services.registry.model.errors import Code, RegistryError
 
@@ -24,11 +24,9 @@ JOB_TIMEOUT_S: Final = 30.0
 _RECURSION_LIMIT: Final = 3000
 """Pickle needs several frames for each level of references."""
 
-Result = TypeVar("Result")
-
 
 class Workers(Protocol):
-    async def run(self, function: Callable[..., Result], *arguments: Any) -> Result: ...
+    async def run[Result](self, function: Callable[..., Result], *arguments: Any) -> Result: ...
 
     def close(self) -> None: ...
 
@@ -36,7 +34,7 @@ class Workers(Protocol):
 class WorkerThreads:
     """For tests of applications: no process is started, and a job has no time limit."""
 
-    async def run(self, function: Callable[..., Result], *arguments: Any) -> Result:
+    async def run[Result](self, function: Callable[..., Result], *arguments: Any) -> Result:
         return await asyncio.to_thread(function, *arguments)
 
     def close(self) -> None:
@@ -53,7 +51,7 @@ class WorkerProcesses:
         for worker in self._workers:
             self._idle.put(worker)
 
-    async def run(self, function: Callable[..., Result], *arguments: Any) -> Result:
+    async def run[Result](self, function: Callable[..., Result], *arguments: Any) -> Result:
         result: Result = await asyncio.wrap_future(self._threads.submit(self._call, function, arguments))
         return result
 
@@ -93,7 +91,7 @@ class _Worker:
             self.process.stdin.write(pickle.dumps((timeout_s, function, arguments)))
             self.process.stdin.flush()
             result = pickle.load(self.process.stdout)
-        except (OSError, EOFError, pickle.UnpicklingError):
+        except OSError, EOFError, pickle.UnpicklingError:
             raise self._failure(self.stop(), timeout_s) from None
         if isinstance(result, RegistryError):
             raise result

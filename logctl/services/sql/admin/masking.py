@@ -133,7 +133,7 @@ class ChunkMasker:
                 merged = _with_masks_of(exact_json.loads(shown.decode()), merged)
                 masked = exact_json.compact(merged).encode("utf-8", "backslashreplace")
             return (MASKED_WHOLE, []) if merged == MASK else (masked, list(_masked_paths(merged)))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return MASKED_WHOLE, []
 
     def _decoded(self, payload: bytes) -> DecodedJson:
@@ -163,7 +163,7 @@ def _with_masks_of(shown: Any, document: Any) -> Any:
         if not _has_mask([shown[name] for name in shown.keys() - document.keys()]):
             return {name: _with_masks_of(shown.get(name), value) for name, value in document.items()}
     elif isinstance(shown, list) and isinstance(document, list) and len(shown) == len(document):
-        return list(map(_with_masks_of, shown, document))
+        return list(map(_with_masks_of, shown, document, strict=False))
     return MASK if _has_mask(shown) else document
 
 

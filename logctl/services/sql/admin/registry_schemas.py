@@ -265,7 +265,7 @@ class _RegistrySchemas:
         try:
             schema, indexes = HeaderId.parse(header)
             return HeaderId(self._registry().id_of(schema), indexes).to_bytes()
-        except (ValueError, UnusableSchema):
+        except ValueError, UnusableSchema:
             return HeaderId(_UNKNOWN_ID).to_bytes()
 
     def to_json(

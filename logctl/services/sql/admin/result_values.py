@@ -99,7 +99,7 @@ def parsed_json(value: Any) -> Any:
     """DuckDB accepts NaN and repeated names in JSON. Such a document stays text."""
     try:
         return exact_json.loads(value) if isinstance(value, str) else value
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return value
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Final, Literal, NamedTuple, TypeVar, get_args
+from typing import Any, Final, Literal, NamedTuple, get_args
 
 from logctl.services.sql.model.continuous.plan import (
     DataFormat,
@@ -31,7 +31,6 @@ QUERY_PREFIX: Final = "query:"
 _RETIRED_PREFIX: Final = "retired:"
 
 QueryEngine = Literal["logctl", "flink"]
-_Value = TypeVar("_Value")
 
 
 class InheritedState(NamedTuple):
@@ -385,7 +384,7 @@ def _check_name(in_value: str, in_key: str) -> None:
         raise ValueError(f"the record's value defines SQL object {in_value}, but its key names {in_key}")
 
 
-def _field(document: Any, name: str, kind: type[_Value]) -> _Value:
+def _field[Value](document: Any, name: str, kind: type[Value]) -> Value:
     if not isinstance(document, dict):
         raise ValueError(f"the stored SQL definition lacks a JSON object with the field {name!r}")
     value = document[name]
@@ -394,7 +393,7 @@ def _field(document: Any, name: str, kind: type[_Value]) -> _Value:
     return value
 
 
-def _optional(document: Any, name: str, kind: type[_Value]) -> _Value | None:
+def _optional[Value](document: Any, name: str, kind: type[Value]) -> Value | None:
     return None if document.get(name) is None else _field(document, name, kind)
 
 

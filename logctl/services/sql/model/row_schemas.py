@@ -223,7 +223,7 @@ def avro_writer(column_type: ColumnType, cuts_microseconds: bool) -> Callable[[A
         return lambda items: block([optional(members[0], item) for item in items])
     if kind == "MAP":
         return lambda items: block([_sized(key.encode()) + optional(members[0], item) for key, item in items.items()])
-    return lambda fields: b"".join(map(optional, members, fields.values()))
+    return lambda fields: b"".join(map(optional, members, fields.values(), strict=False))
 
 
 def _sized(data: bytes) -> bytes:

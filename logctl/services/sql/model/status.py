@@ -116,7 +116,7 @@ def parse_status(value: bytes | None) -> QueryStatus | None:
         if fields["version"] != _VERSION:
             return None
         status = QueryStatus(**{name: fields[name] for name in QueryStatus._fields if name in fields})
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         return None
     counts = (status.updated_ms, status.read, status.written, status.late, status.unreadable, status.failed_rows)
     is_valid = (

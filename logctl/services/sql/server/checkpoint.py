@@ -152,7 +152,7 @@ def checkpoint_of(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> QueryC
         checkpoint = QueryCheckpoint(**fields)
     except NewerCheckpoint:
         raise
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         return None
     is_whole = head["partitions"] == len(offsets)
     return checkpoint if is_whole and checkpoint.offsets == {key: at.offset for key, at in offsets.items()} else None
@@ -162,7 +162,7 @@ def committed_partitions_count(offsets: Mapping[TopicPartition, OffsetAndMetadat
     """The number of partitions that the checkpoint has; 0 if it is not known."""
     try:
         return int(json.loads(offsets[min(offsets)].metadata)["partitions"])
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         return 0
 
 

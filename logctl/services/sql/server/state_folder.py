@@ -99,7 +99,7 @@ class ResultOutbox:
         try:
             with self._path.open("rb") as file:
                 return int(_OUTBOX_HEADER.unpack(file.read(_OUTBOX_HEADER.size))[1])
-        except (FileNotFoundError, struct.error):
+        except FileNotFoundError, struct.error:
             return 0
 
     def write(self, token: str, records: Sequence[NewRecord]) -> None:

@@ -65,7 +65,7 @@ class DefinitionsFollower:
                     self.load(cluster)
                     must_load = False
                 self._reader.follow(cluster, self._apply)
-            except (TableOutdated, RecordsLost):
+            except TableOutdated, RecordsLost:
                 must_load = True
             except LogctlError as error:
                 self.error = error

@@ -1,8 +1,8 @@
 module logctl.test/sarama
 
-go 1.19
+go 1.27.0
 
-// This version builds with the Go 1.19 of Debian 12, and leaves the max timestamp of a batch at -1.
+// This old version is tested because it leaves the max timestamp of a batch at -1.
 require github.com/IBM/sarama v1.42.2
 
 require (

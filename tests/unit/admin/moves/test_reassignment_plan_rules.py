@@ -372,7 +372,9 @@ def test_a_disk_that_becomes_full_is_a_warning(missing, severity):
 def test_a_reordering_among_the_moves_hides_no_consequence(monkeypatch, sizes, copied):
     seen = snapshot(sizes=sizes, min_isr={"a": 3}, log_dirs=[disk(3), disk(4, 600)])
     fix_results(monkeypatch, consequences, observe=seen)
-    plan = schedule(map(TargetReplicas, (A0, A1, B0), [(3, 4), (3,), (2, 1)]), seen, MoveLimits()).plan("")
+    plan = schedule(map(TargetReplicas, (A0, A1, B0), [(3, 4), (3,), (2, 1)], strict=False), seen, MoveLimits()).plan(
+        ""
+    )
     found = {entry.kind: entry for entry in consequences.moved_replica_consequences(plan, None)}
     assert {found[kind].severity.name for kind in ("writes-blocked", "replication-factor")} == {"WARNING"}
     assert (found["replicas-copied"].fields["copied_bytes"], found["fullest-disk"].fields["disk"]) == (

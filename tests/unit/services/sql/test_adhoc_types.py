@@ -200,7 +200,7 @@ def is_same(found, written) -> bool:
         found, written = ({name.lower(): value for name, value in members.items()} for members in (found, written))
         return written.keys() <= found.keys() and all(is_same(found[name], written.get(name)) for name in found)
     if isinstance(written, list):
-        return len(found) == len(written) and all(map(is_same, found, written))
+        return len(found) == len(written) and all(map(is_same, found, written, strict=False))
     found = Decimal(repr(found)) if isinstance(found, float) else found
     return found == written and isinstance(found, bool) == isinstance(written, bool)
 

@@ -151,7 +151,7 @@ class ShareFetching:
             partition = self._partitions[name]
             try:
                 excerpt = partition.read(rules, ReadLimits(self._max_bytes, True, is_committed))
-            except (ReadPending, WireError, DiskFault):
+            except ReadPending, WireError, DiskFault:
                 return True
             if excerpt is not None:
                 min_bytes -= excerpt.size_bytes if excerpt.is_at_end else min_bytes

@@ -179,7 +179,7 @@ class LogExcerpt:
         try:
             self._records.file.pread_into(batch, self._positions[index])
             return any(first <= record.offset <= last for record in iter_records(batch))
-        except (DiskFault, WireError):
+        except DiskFault, WireError:
             return True
 
     def records_of(self, first: int, last: int) -> FileRange:

@@ -223,7 +223,7 @@ def _hidden_topics(reads: AdhocReads, syntax: AdhocSyntax, declared: DeclaredNam
         if not (table.function or syntax.is_string(table)) and (relation := declared.find(table.name)):
             try:
                 topic = reads.find_topic(table.name)
-            except (OperationFailed, UsageError, AccessDenied):
+            except OperationFailed, UsageError, AccessDenied:
                 return {}
             if topic == relation.topic and declared.is_result(relation):
                 return {}
@@ -275,9 +275,9 @@ def _compare_with_topics(
         _compute(plain, database, syntax, sources, _PLAIN_RESULT)
         if has_same_rows(database, _RESULT, _PLAIN_RESULT, by_name=syntax.needs_all_columns):
             return
-    except (UsageError, AccessDenied, duckdb.ProgrammingError, duckdb.DataError):
+    except UsageError, AccessDenied, duckdb.ProgrammingError, duckdb.DataError:
         return  # the statement has no answer for the topics
-    except (OperationFailed, duckdb.Error):
+    except OperationFailed, duckdb.Error:
         is_certain = False
     if reasons:
         change = changed_answer(hidden, reasons, is_certain=is_certain)

@@ -291,9 +291,7 @@ class AdhocReads:
             return chunk
         return self.schemas.with_ids(chunk, [part for part in (KEY, VALUE) if getattr(parts, f"{part}s")])
 
-    def _stored_chunks(
-        self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool
-    ) -> Generator[RecordChunk, None, None]:
+    def _stored_chunks(self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool) -> Generator[RecordChunk]:
         reader = ChunkReader(
             self._session.cluster,
             spans,

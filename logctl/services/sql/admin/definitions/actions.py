@@ -58,7 +58,7 @@ def _addition(sentences: Mapping[Resource, str], add: Callable[[], None]) -> Out
     removal raises instead: in an undo, that keeps the later steps from deleting those topics."""
     try:
         add()
-    except (DeadlineExceeded, Unreachable):
+    except DeadlineExceeded, Unreachable:
         raise
     except LogctlError as error:
         return dict.fromkeys(sentences, error)

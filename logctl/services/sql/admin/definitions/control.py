@@ -439,7 +439,7 @@ def _after_commits(
             )
             starts = list(firsts[name])
         wanted = [committed.get((name, n), start) for n, start in enumerate(starts)]
-        offsets[name] = tuple(map(max, wanted, firsts[name]))
+        offsets[name] = tuple(map(max, wanted, firsts[name], strict=False))
         if gone := sum(offsets[name]) - sum(wanted):
             warnings.append(f"the SQL query skips {counted(gone, 'unread offset')} that topic {name} no longer has")
     return offsets, warnings

@@ -29,7 +29,7 @@ def type_lookup(session: Session) -> TypeLookup:
         nonlocal has_failed
         try:
             return None if has_failed else schemas.latest_type(part)
-        except (UsageError, OperationFailed, Unreachable, DeadlineExceeded, AccessDenied):
+        except UsageError, OperationFailed, Unreachable, DeadlineExceeded, AccessDenied:
             has_failed = True
             session.deadline.renew()
             return None

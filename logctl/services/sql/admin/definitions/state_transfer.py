@@ -50,7 +50,7 @@ def is_in_reach(session: Session, state: InheritedState, mirror: str | None) -> 
         if _has_topic(session.cluster, topic, deadline):
             return True
         return mirror is not None and _has_topic(_source(session, mirror), topic, deadline)
-    except (AccessDenied, OperationFailed):
+    except AccessDenied, OperationFailed:
         return False
 
 

@@ -69,7 +69,7 @@ class FlinkOperation:
             rows = [(row["kind"], list(row["fields"])) for row in results.get("data") or ()]
             columns = [(column["name"], column["logicalType"]) for column in results.get("columns") or ()]
             is_last = document["resultType"] == "EOS" or following is None
-        except (KeyError, TypeError, AttributeError):
+        except KeyError, TypeError, AttributeError:
             raise self._session.not_a_gateway() from None
         self._token = int(following[1]) if following else self._token
         if rows or is_last:

@@ -60,5 +60,5 @@ def with_committed_counts(status: QueryStatus, checkpoint: str) -> QueryStatus:
         head = json.loads(checkpoint)
         totals = head | head["totals"]
         return status._replace(**{name: max(getattr(status, name), totals.get(name, 0)) for name in _COUNTS})
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         return status

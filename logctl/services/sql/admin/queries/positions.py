@@ -74,7 +74,7 @@ def kept_sink_partitions(
         raise
     except LogctlError as error:
         reason = error.message
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         reason = f"group {query.group_id} has no checkpoint"
     if query.sink_partitions or len(sink.partitions) == 1:
         return query.sink_partitions, []

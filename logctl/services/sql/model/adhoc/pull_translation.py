@@ -467,7 +467,7 @@ def _group_of(node: SyntaxNode, place: _Place) -> SyntaxNode | None:
 def _is_same(first: Any, second: Any) -> bool:
     """Whether two parts of trees are equal, apart from the qualifiers that one of them leaves out."""
     if isinstance(first, list) and isinstance(second, list):
-        return len(first) == len(second) and all(map(_is_same, first, second))
+        return len(first) == len(second) and all(map(_is_same, first, second, strict=False))
     if not (isinstance(first, dict) and isinstance(second, dict)):
         return bool(first == second)
     if "column_names" in first and "column_names" in second:

@@ -60,7 +60,7 @@ def parse_object(document: bytes) -> dict[str, Any] | None:
         parsed = _DECODER.decode(document.decode())
         if b"\\ud" in document or b"\\uD" in document:
             json.dumps(parsed, ensure_ascii=False).encode()  # half of a surrogate pair is no text
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return parsed if isinstance(parsed, dict) else None
 

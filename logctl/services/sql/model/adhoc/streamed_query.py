@@ -18,7 +18,7 @@ import duckdb
 from logctl.services.sql.model.arrow import PULL_FAILED, PulledStream
 
 _TURN_S: Final = 0.1
-ArrayScan = Generator[Any, None, None]
+ArrayScan = Generator[Any]
 
 
 class TableFeed(NamedTuple):

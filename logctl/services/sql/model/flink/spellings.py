@@ -20,7 +20,7 @@ class FieldSpellings:
         for payload in payloads:
             try:
                 self._take(json.loads(payload or b"null"), 0)
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 continue
 
     def _take(self, value: Any, depth: int) -> None:

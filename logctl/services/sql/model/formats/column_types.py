@@ -91,7 +91,7 @@ def parse_type(text: str) -> ColumnType:
         parsed = _take_type(tokens)
         if tokens:
             raise ValueError(text)
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         hint = f"cast the column to {', '.join(_SCALARS)}, DECIMAL, ARRAY, MAP or STRUCT"
         raise UsageError(f"a stream or table cannot have a column of the type {text}", hint) from None
     return parsed

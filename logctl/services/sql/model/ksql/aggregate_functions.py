@@ -78,7 +78,7 @@ def call_aggregate(
     arguments = [compile_argument(argument) for argument in node.expressions]
     for form in AGGREGATE_FORMS[name]:
         kinds = _parameter_kinds(form, len(arguments))
-        if len(kinds) != len(arguments) or not all(map(_fits, kinds, arguments)):
+        if len(kinds) != len(arguments) or not all(map(_fits, kinds, arguments, strict=False)):
             continue
         constants = {kind: argument.sql for kind, argument in zip(kinds, arguments, strict=True)}
         value = _aggregated_value(name, arguments[: sum(kind in _KINDS for kind in kinds)])

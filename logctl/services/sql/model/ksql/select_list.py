@@ -73,7 +73,7 @@ def partitioned_items(
     added = [node for node, value in keys if value.sql not in selected]
     is_reserved = [not is_push and isinstance(node, exp.Column) and node.name in PSEUDO_COLUMNS for node in added]
     aliases = [next(generated) if needs_name else None for needs_name in is_reserved]
-    return [*map(SelectItem, added, aliases), *expanded]
+    return [*map(SelectItem, added, aliases, strict=False), *expanded]
 
 
 def _moved_star(star: exp.Expression, rows: RowScope) -> Iterator[SelectItem]:

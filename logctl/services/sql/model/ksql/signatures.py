@@ -50,7 +50,7 @@ class FunctionForm(NamedTuple):
         kinds = self.parameters.removesuffix("...").split()
         if self.parameters.endswith("..."):
             kinds += kinds[-1:] * (len(arguments) - len(kinds))
-        if len(kinds) != len(arguments) or not all(map(_fits, kinds, arguments)):
+        if len(kinds) != len(arguments) or not all(map(_fits, kinds, arguments, strict=False)):
             return None
         pairs = [
             (kind, as_time(argument, kind) if kind in TIME_TYPES else argument)

@@ -6,7 +6,7 @@ import re
 from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Final, NoReturn, TypeVar
+from typing import Final, NoReturn
 
 from sqlglot.errors import TokenError
 from sqlglot.parser import Parser
@@ -17,8 +17,6 @@ from logctl.services.sql.model.ksql.refusals import refusal
 from logctl.services.sql.model.ksql.script import lexemes
 from logctl.services.sql.model.ksql.statements import TextPosition
 from logctl.services.sql.model.ksql.type_rules import MAX_PRECISION, SIMPLE_TYPES, decimal_type, map_type, struct_type
-
-T = TypeVar("T")
 
 MAX_NESTING: Final = 32
 MAX_DURATION_MS: Final = 36_500 * 86_400_000
@@ -134,13 +132,13 @@ class TokenCursor(Parser):
         yield
         self._nesting -= 1
 
-    def separated(self, read: Callable[[], T]) -> tuple[T, ...]:
+    def separated[T](self, read: Callable[[], T]) -> tuple[T, ...]:
         items = [read()]
         while self.take(","):
             items.append(read())
         return tuple(items)
 
-    def enclosed(self, read: Callable[[], T], brackets: str = "()") -> tuple[T, ...]:
+    def enclosed[T](self, read: Callable[[], T], brackets: str = "()") -> tuple[T, ...]:
         self.expect(brackets[0])
         items = self.separated(read)
         if not self.take(brackets[1]):

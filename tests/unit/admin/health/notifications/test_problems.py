@@ -192,7 +192,7 @@ def check_event(event, worst, ended_ms, doubted_ms):
         ended_ms[name] = event.at_ms
     else:
         assert not event.cause["muted_until_ms"]
-        worst[name] = tuple(map(max, before, size))
+        worst[name] = tuple(map(max, before, size, strict=False))
         assert worst[name] != before
 
 
