@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.build import STAMP, Build, is_commit
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
-_LIBRARY: Final = re.compile(r"\.cpython-[^/]*\.so$")
+LIBRARY: Final = re.compile(r"\.cpython-[^/\n]*\.so$")
 _HINT: Final = "run the script packaging/executable in logctl's source checkout, and pass --executable dist/logctl"
 
 _FEATURES_FILE: Final = "site-packages/logctl/engine/controller/versions.py"
@@ -31,12 +31,14 @@ DESCRIBING_FILES: Final = re.compile(rf"^(site-packages/logctl/(__init__\.py|{ST
 class ExecutableBuild(NamedTuple):
     """The digest identifies the build, because earlier releases all have one version and no commit. `version` and
     `feature_limits`, the highest level of each feature that the build can read, are None if the file does not say.
-    `unserved_groups`: the types of groups whose feature the build reads, but does not serve."""
+    `unserved_groups`: the types of groups whose feature the build reads, but does not serve. `suffix`: of its
+    compiled libraries, such as `.cpython-314-x86_64-linux-gnu.so`; empty without any."""
 
     digest: str
     version: Build | None = None
     feature_limits: tuple[tuple[str, int], ...] | None = None
     unserved_groups: tuple[str, ...] = ()
+    suffix: str = ""
 
     def __str__(self) -> str:
         version = self.version and (self.version if self.version.commit else self.version.version)
@@ -93,25 +95,15 @@ def _constants(source: str) -> dict[str, Any]:
 
 
 class LogctlExecutable(NamedTuple):
-    """`suffix`: of the compiled libraries in it (`.cpython-311-x86_64-linux-gnu.so`); empty without any."""
+    """A file on this machine. `size`: in bytes."""
 
     path: str
     build: ExecutableBuild
     size: int
-    suffix: str
 
     @property
     def digest(self) -> str:
         return self.build.digest
-
-    def check_runs_on(self, machine: str, suffix: str) -> None:
-        """Raises OperationFailed if the machine's Python needs compiled libraries with another suffix."""
-        if self.suffix not in ("", suffix):
-            raise OperationFailed(
-                f"{self.path} cannot run on {machine}: Python there needs extension modules of type "
-                f"{suffix}, but the executable was built with type {self.suffix}",
-                f"build the logctl executable for the platform and the Python minor version of machine {machine}",
-            )
 
 
 def executable_at(path: str | None) -> LogctlExecutable:
@@ -135,8 +127,8 @@ def executable_at(path: str | None) -> LogctlExecutable:
         raise UsageError(f"the executable {place} cannot be read: {reason}", _HINT) from None
     if not data.startswith(b"#!") or "__main__.py" not in names:
         raise UsageError(f"{place} is not a single-file logctl executable", _HINT)
-    suffixes = sorted({found[0] for name in names if (found := _LIBRARY.search(name))})
-    return LogctlExecutable(str(place), build_from(digest_of(data), files), len(data), suffixes[0] if suffixes else "")
+    suffix = min((found[0] for name in names if (found := LIBRARY.search(name))), default="")
+    return LogctlExecutable(str(place), build_from(digest_of(data), files)._replace(suffix=suffix), len(data))
 
 
 def digest_of(data: bytes) -> str:

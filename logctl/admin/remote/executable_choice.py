@@ -3,24 +3,30 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, executable_at
+from logctl.admin.remote.file_edits import unit_entries
+from logctl.admin.remote.interpreters import python_for
 from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.survey import MachineSurvey
+from logctl.common.errors import OperationFailed
 
 
 class ExecutableChoice(NamedTuple):
     """`copied`: by the name of each machine that gets an executable with its installation. `upgraded`: the machines
     whose node gets the given executable by a rolling upgrade. `histories`: the new build history of each machine
-    whose executable is replaced while its node is stopped."""
+    whose executable is replaced while its node is stopped. `pythons`: the interpreter for each machine's unit, where
+    the executable needs a particular one."""
 
     copied: Mapping[str, LogctlExecutable]
     upgraded: tuple[str, ...]
     warnings: tuple[str, ...]
     histories: Mapping[str, tuple[str, ...]]
+    pythons: Mapping[str, str]
 
 
 def choose_executable(
@@ -42,7 +48,7 @@ def choose_executable(
     new = [host.name for host in chosen if host.name not in site.machines]
     executable = given or (executable_at(None) if new else None)
     if executable is None:
-        return ExecutableChoice({}, (), (), {})
+        return ExecutableChoice({}, (), (), {}, _pythons(nodes, chosen, machines, site, {}))
     upgraded, warnings, histories = [], [], {}
     for name in [host.name for host in chosen if given and host.name in site.machines]:
         builds = site.machines[name]
@@ -60,7 +66,29 @@ def choose_executable(
             upgraded.append(name)
     if new:
         warnings += _mixed_builds(site, executable, new, upgraded)
-    return ExecutableChoice(dict.fromkeys(new, executable), tuple(upgraded), tuple(warnings), histories)
+    copied = dict.fromkeys(new, executable)
+    pythons = _pythons(nodes, chosen, machines, site, copied)
+    return ExecutableChoice(copied, tuple(upgraded), tuple(warnings), histories, pythons)
+
+
+def _pythons(
+    nodes: RemoteNodes,
+    chosen: Sequence[RemoteHost],
+    machines: Mapping[str, MachineSurvey],
+    site: SiteBuilds,
+    copied: Mapping[str, LogctlExecutable],
+) -> dict[str, str]:
+    """Return by machine the interpreter for the copied executable, or else for the installed executable. Raises
+    OperationFailed if a machine cannot run the executable that it is to get."""
+    pythons: dict[str, str | None] = {}
+    for host in chosen:
+        command = unit_entries(machines[host.name].unit_text or "").get("ExecStart", "")
+        if host.name in copied:
+            pythons[host.name] = python_for(nodes, host, copied[host.name].build, command)
+        else:
+            with suppress(OperationFailed):  # a node that has lost its Python can still get other settings
+                pythons[host.name] = python_for(nodes, host, site.machines[host.name].installed, command)
+    return {name: python for name, python in pythons.items() if python}
 
 
 def reason_to_keep(machine: MachineBuilds, build: ExecutableBuild) -> str | None:
@@ -72,6 +100,8 @@ def reason_to_keep(machine: MachineBuilds, build: ExecutableBuild) -> str | None
         return "that build is older"
     if build.digest in machine.history.digests or build.digest in machine.builds:
         return "the node has left that build"
+    if machine.words is not None and build.suffix != machine.installed.suffix:
+        return "that build needs another Python"
     return None
 
 

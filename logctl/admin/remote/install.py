@@ -110,7 +110,8 @@ class _PlannedFile(NamedTuple):
 
 class InstallNodes(NamedTuple):
     """A resolved request. `executables`: for the machines that need one, by name. `summary` and `warnings` are about
-    the cluster as a whole. `histories`: the new build history of each machine whose executable is replaced."""
+    the cluster as a whole. `histories`: the new build history of each machine whose executable is replaced.
+    `pythons`: the interpreter of each machine whose executable needs a particular one."""
 
     nodes: tuple[PlannedNode, ...]
     executables: Mapping[str, LogctlExecutable]
@@ -120,6 +121,7 @@ class InstallNodes(NamedTuple):
     summary: tuple[str, ...]
     warnings: tuple[str, ...]
     histories: Mapping[str, tuple[str, ...]] = {}
+    pythons: Mapping[str, str] = {}
 
     def check(self) -> None:
         """Do nothing, because the request was checked when it was resolved."""
@@ -147,13 +149,13 @@ class InstallNodes(NamedTuple):
         return Plan(f"install {names}", changes, steps, (), tuple(warnings), cluster_id, wants, self.summary)
 
     def _machine(self, node: PlannedNode, seen: Mapping[str, Any]) -> tuple[Change, Step]:
-        """Raises OperationFailed for a machine that cannot run the executable."""
+        """Return the change and the step of one machine. Raises StalePlan and OperationFailed."""
         host, machine = node.host, node.machine
         after = {"service": "active"}
         if executable := self.executables.get(host.name):
-            executable.check_runs_on(host.name, seen["suffix"])
             after["executable"] = executable.digest
-        settings, unit = _settings_file(node), self._unit_file(node, seen["python"])
+        python = self.pythons.get(host.name, seen["python"])
+        settings, unit = _settings_file(node), self._unit_file(node, python)
         for key, file, text in (("settings", settings, machine.settings_text), ("unit", unit, machine.unit_text)):
             if seen[key] != (None if text is None else digest_of(file_bytes(text))):
                 raise StalePlan(
@@ -166,7 +168,7 @@ class InstallNodes(NamedTuple):
                 hint = f"stop the node first: `logctl node exec {host.name} --sudo -- systemctl stop {host.service}`"
                 raise OperationFailed(f"setting `{name}` cannot be changed while the node on {host.name} runs", hint)
         before: dict[str, Any] = {key: seen[key] for key in _DECIDED if key in after}
-        step = self._step(node, before, settings, unit, seen["python"])
+        step = self._step(node, before, settings, unit, python)
         return Change(Resource(KIND, host.name), before, after), step
 
     def _flags(self, node: PlannedNode) -> EngineFlags:

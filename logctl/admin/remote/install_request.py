@@ -98,7 +98,15 @@ class InstallRequest(NamedTuple):
         session.deadline.renew()
         summary, warnings = tuple(site.summary()), (*choice.warnings, *site.warnings(nodes))
         operation: Operation = InstallNodes(
-            nodes, choice.copied, site.security, self.run_as, self.kafka_home, summary, warnings, choice.histories
+            nodes,
+            choice.copied,
+            site.security,
+            self.run_as,
+            self.kafka_home,
+            summary,
+            warnings,
+            choice.histories,
+            choice.pythons,
         )
         if any(node.vote_listener for node in nodes):
             operation = with_voter_settings(session, operation, tuple(host.name for host in chosen))

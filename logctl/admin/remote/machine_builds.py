@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.build_history import BuildHistory
 from logctl.admin.remote.events import last_event
-from logctl.admin.remote.executable import DESCRIBING_FILES, ExecutableBuild, build_from, digest_of
+from logctl.admin.remote.executable import DESCRIBING_FILES, LIBRARY, ExecutableBuild, build_from, digest_of
 from logctl.admin.remote.machines import query_machines, run_script
 from logctl.admin.remote.node_files import places_of
 from logctl.admin.remote.nodes import RemoteNodes
@@ -26,13 +26,12 @@ _COPY_S: Final = 300.0
 
 class MachineBuilds(NamedTuple):
     """`builds`: the installed and the replaced executables, by digest. `running`: None without a process, and for a
-    process whose file is unknown. `words`: the command of the process. `suffix`: of the machine's Python modules."""
+    process whose file is unknown. `words`: the command of the process."""
 
     builds: Mapping[str, ExecutableBuild]
     history: BuildHistory
     running: ExecutableBuild | None
     words: Sequence[str] | None
-    suffix: str
 
     @property
     def installed(self) -> ExecutableBuild:
@@ -64,15 +63,19 @@ def site_builds(nodes: RemoteNodes, hosts: Sequence[RemoteHost]) -> SiteBuilds:
     for host in hosts:
         places = places_of(host)
         paths = places.executable, places.previous, places.build_history
-        words[host.name] = script_text("builds"), "inspect", host.service, *paths, DESCRIBING_FILES.pattern
+        patterns = DESCRIBING_FILES.pattern, LIBRARY.pattern
+        words[host.name] = script_text("builds"), "inspect", host.service, *paths, *patterns
     answers, failures = query_machines(nodes, words, lambda answer, host: answer, "read the node's builds")
     return SiteBuilds({name: _machine(answer) for name, answer in answers.items() if answer.get("installed")}, failures)
 
 
 def _machine(answer: Mapping[str, Any]) -> MachineBuilds:
-    builds = {digest: build_from(digest, files) for digest, files in answer["files"].items()}
+    builds = {
+        digest: build_from(digest, files)._replace(suffix=answer["suffixes"][digest])
+        for digest, files in answer["files"].items()
+    }
     history = BuildHistory.of(answer["history"], answer["installed"])
-    return MachineBuilds(builds, history, builds.get(answer["running"]), answer["words"], answer["suffix"])
+    return MachineBuilds(builds, history, builds.get(answer["running"]), answer["words"])
 
 
 def builds_of(nodes: RemoteNodes, host: RemoteHost) -> MachineBuilds:

@@ -3,8 +3,9 @@
 Theory of operation
 -------------------
 A node's program is the digest of its executable and the engine flags of its unit's ExecStart; the settings file stays.
-A step writes these after the cluster was checked, restarts the service, and verifies that the new process has the
-flags and the executable. Replaced executables stay on the machine, so a rollback is the same step with the previous
+The unit's interpreter follows the executable (`interpreters.py`).
+A step writes the program after the cluster was checked, restarts the service, and verifies that the new process has
+the flags and the executable. Replaced executables stay on the machine, so a rollback is the same step with the previous
 program. It is taken at once for a node whose new process fails. No other step changes the executable of a running
 node. `build_history.py` finds the build for a rollback of all nodes.
 """
@@ -28,6 +29,7 @@ from logctl.admin.remote.build_history import previous_build
 from logctl.admin.remote.events import last_event
 from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, digest_of, executable_at
 from logctl.admin.remote.file_edits import edit_unit, settings_in, unit_entries
+from logctl.admin.remote.interpreters import command_for, python_for
 from logctl.admin.remote.machine_builds import MachineBuilds, builds_of, fetch_executable, remove_unpacked
 from logctl.admin.remote.machines import (
     KEEP_FILES,
@@ -145,6 +147,11 @@ def _refuse_unreadable(cluster: Cluster, build: ExecutableBuild) -> None:
             )
 
 
+def _check_python(nodes: RemoteNodes, host: RemoteHost, build: ExecutableBuild) -> None:
+    """Raise OperationFailed if the machine has no Python for the build."""
+    python_for(nodes, host, build, unit_entries(_unit_of(nodes, host))["ExecStart"])
+
+
 def _check_apache(nodes: RemoteNodes, host: RemoteHost, kafka_home: str) -> None:
     run_script(nodes, host, _CHECK_APACHE, [kafka_home, places_of(host).unit], "Apache Kafka cannot run")
 
@@ -183,11 +190,10 @@ class ProgramChoice(NamedTuple):
     is_rollback: bool = False
 
     def applied(self, host: RemoteHost, installed: Installation) -> NodeProgram:
-        """Raises UsageError and OperationFailed for a program that the machine cannot run."""
+        """Return the chosen program. Raises UsageError for options that do not apply to the node."""
         digest, flags = installed.program
         if self.executable is not None:
             digest = self.executable.digest
-            self.executable.check_runs_on(host.name, installed.machine.suffix)
         if self.is_rollback and flags.engine == "apache":
             raise UsageError(
                 f"--previous does not apply to {host.name}, which runs Apache Kafka",
@@ -207,6 +213,12 @@ class ProgramChoice(NamedTuple):
         return NodeProgram(digest, flags._replace(kafka_home=self.kafka_home or flags.kafka_home))
 
 
+def _builds_of(installations: Mapping[str, Installation], choice: ProgramChoice) -> dict[str, ExecutableBuild]:
+    builds = [build for installed in installations.values() for build in installed.machine.builds.values()]
+    builds += [choice.executable.build] if choice.executable else []
+    return {build.digest: build for build in builds}
+
+
 def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoice) -> ReplacePrograms:
     """Reads and checks every machine, so that none is stopped unless all can run their new program."""
     programs = {}
@@ -217,8 +229,11 @@ def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoic
         if choice.is_rollback:
             digest = previous_build({name: installed.machine.history for name, installed in installations.items()})
             chosen = {name: program._replace(executable=digest) for name, program in chosen.items()}
+        builds = _builds_of(installations, choice)
         for host in machines.hosts:
             installed, wanted = installations[host.name], chosen[host.name]
+            if wanted.executable in builds:
+                _check_python(nodes, host, builds[wanted.executable])
             _refuse_lost_and_found(nodes, host, wanted.flags)
             if wanted.flags.kafka_home is not None:
                 _check_apache(nodes, host, wanted.flags.kafka_home)
@@ -229,7 +244,7 @@ def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoic
     hosts = tuple(host for host in machines.hosts if host.name in programs)
     operation = ReplacePrograms(machines._replace(hosts=hosts), installations, programs, choice)
     for digest in {program.executable for program in programs.values() if program.flags.engine == "logctl"}:
-        if digest not in (builds := operation.builds):
+        if digest not in builds:
             message = f"no machine has the previous executable any more (digest {digest})"
             raise OperationFailed(message, "name the build with --executable FILE")
         _refuse_unreadable(session.cluster, builds[digest])
@@ -249,9 +264,7 @@ class ReplacePrograms(NamedTuple):
     @property
     def builds(self) -> dict[str, ExecutableBuild]:
         """The given build and those on the machines, by digest."""
-        builds = [build for installed in self.installations.values() for build in installed.machine.builds.values()]
-        builds += [self.choice.executable.build] if self.choice.executable else []
-        return {build.digest: build for build in builds}
+        return _builds_of(self.installations, self.choice)
 
     def check(self) -> None:
         """Do nothing, because the machines were checked when they were read."""
@@ -379,9 +392,13 @@ class _ReplacedService(RemoteService):
                 last_event(
                     nodes.upload([host.name], data, places.executable, sudo=host.sudo, timeout_s=deadline.left_s)
                 )
+        unit = _unit_of(nodes, host)
+        present = unit_entries(unit)["ExecStart"]
+        command = command_for(nodes, host, builds_of(nodes, host).installed, present)
         if installed.flags != program.flags:
-            unit = _unit_of(nodes, host)
-            unit = edit_unit(unit, {"ExecStart": program.flags.applied(unit_entries(unit)["ExecStart"])})
+            command = program.flags.applied(command)
+        if command != present:
+            unit = edit_unit(unit, {"ExecStart": command})
             last_event(nodes.upload([host.name], file_bytes(unit), places.unit, sudo=host.sudo))
         # A service that has failed repeatedly has reached systemd's start limit.
         script = 'systemctl reset-failed "$1" 2>/dev/null; systemctl daemon-reload'
@@ -419,14 +436,16 @@ def _check_step(session: Session, nodes: RemoteNodes, arguments: ReplaceArgument
     if installed.program.flags != wanted.flags:
         _refuse_lost_and_found(nodes, host, wanted.flags)
         _tier_warnings(session.cluster, nodes, host, wanted.flags)
-    if installed.program != wanted and wanted.flags.engine == "logctl":
+    if installed.program != wanted:
         holder = (
             builds_of(nodes, host_named(nodes, arguments["copy_from"]))
             if "copy_from" in arguments
             else installed.machine
         )
         if build := (executable_at(source).build if source else holder.builds.get(wanted.executable)):
-            _refuse_unreadable(session.cluster, build)
+            _check_python(nodes, host, build)
+            if wanted.flags.engine == "logctl":
+                _refuse_unreadable(session.cluster, build)
     session.deadline.renew()
 
 

@@ -8,7 +8,6 @@ import re
 import shutil
 import subprocess
 import sys
-import sysconfig
 import time
 import zipfile
 from typing import Any
@@ -43,16 +42,19 @@ def described(path: str, pattern: str) -> "dict[str, str]":
         return {}
 
 
-def inspect(service: str, executable: str, previous: str, history: str, pattern: str) -> None:
+def suffix_of(path: str, library: str) -> str:
+    try:
+        with zipfile.ZipFile(path) as archive:
+            return min(re.findall("(?m)" + library, "\n".join(archive.namelist())), default="")
+    except zipfile.BadZipFile:
+        return ""
+
+
+def inspect(service: str, executable: str, previous: str, history: str, pattern: str, library: str) -> None:
     """Print the installed, the running and the replaced builds as JSON."""
     kept = [path for path in glob.glob(glob.escape(previous) + "/" + "[0-9a-f]" * 16) if zipfile.is_zipfile(path)]
     paths = {os.path.basename(path): path for path in sorted(kept, key=os.path.getctime)}
-    answer: dict[str, Any] = {
-        "suffix": sysconfig.get_config_var("EXT_SUFFIX"),
-        "installed": None,
-        "running": None,
-        "words": None,
-    }
+    answer: dict[str, Any] = {"installed": None, "running": None, "words": None}
     answer["history"] = read(history).split() or list(paths)
     if os.path.exists(executable):
         digest = hashlib.sha256()
@@ -71,6 +73,7 @@ def inspect(service: str, executable: str, previous: str, history: str, pattern:
             elif time.clock_gettime(time.CLOCK_BOOTTIME) - started_s <= time.time() - os.path.getctime(executable):
                 answer["running"] = answer["installed"]
     answer["files"] = {name: described(path, pattern) for name, path in paths.items()}
+    answer["suffixes"] = {name: suffix_of(path, library) for name, path in paths.items()}
     print(json.dumps(answer))
 
 

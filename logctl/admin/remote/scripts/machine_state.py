@@ -4,7 +4,6 @@ import hashlib
 import json
 import subprocess
 import sys
-import sysconfig
 
 
 def digest(path: str) -> "str | None":
@@ -19,7 +18,7 @@ def main(service: str, executable: str, settings: str, unit: str) -> None:
     report = {"executable": digest(executable), "settings": digest(settings), "unit": digest(unit)}
     state = subprocess.run(["systemctl", "is-active", service], stdout=subprocess.PIPE).stdout.decode().strip()
     report.update(service="active" if state == "active" else "inactive")
-    report.update(python=sys.executable, suffix=sysconfig.get_config_var("EXT_SUFFIX"))
+    report.update(python=sys.executable)
     print(json.dumps(report))
 
 

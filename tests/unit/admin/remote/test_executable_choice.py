@@ -27,6 +27,6 @@ def test_a_build_is_an_upgrade_unless_it_is_older_or_was_left(
 ) -> None:
     installed = ExecutableBuild("installed", Build("0.4.0"))
     history = BuildHistory(("replaced", "installed", "rolled-back"), "installed")
-    machine = MachineBuilds({"installed": installed}, history, installed, [], "")
+    machine = MachineBuilds({"installed": installed}, history, installed, [])
     given = ExecutableBuild(digest, Build(version) if version else None)
     assert (reason_to_keep(machine, given) is None) == is_upgrade
