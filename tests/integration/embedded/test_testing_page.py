@@ -17,6 +17,6 @@ def test_javascript(tmp_path):
     shell.environment["NODE_PATH"] = str(kafkajs.modules())
     (example,) = [block.text for block in blocks(PAGE) if block.language == "javascript"]
     (shell.folder / "orders.test.js").write_text(example, encoding="utf-8")
-    done = shell.run("node --test orders.test.js")
+    done = shell.run("node --test --test-reporter=tap orders.test.js")
     assert done.returncode == 0
     assert "ok 1 - an order is sent" in done.stdout
