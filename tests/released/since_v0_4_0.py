@@ -179,7 +179,8 @@ def test_services_require_their_stored_logins_and_a_query_keeps_its_rights(relea
         acls = cluster.before["acl"]["acls"]
         [added] = (acl for acl in acls if acl["resource_name"] == "__mirror.")  # a query must see a failback
         assert (added["principal"], added["operation"]) == ("User:logctl-sql", "read")
-        acls.remove(added)
+        if added not in cluster.released()["acl"]["document"]["acls"]:  # releases before 0.8.0
+            acls.remove(added)
         assert not cluster.changed_answers()
         logins = stored(cluster, "logins.json")
         for kind, place in WITH_LOGIN:
