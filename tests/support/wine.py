@@ -86,6 +86,7 @@ def _install_python(folder: Path) -> None:
     conda = ["--quiet", "--yes", "--platform", "win-64", "--override-channels", "--channel", "conda-forge"]
     subprocess.run(["micromamba", "create", *conda, "--prefix", folder, "python=3.14"], check=True)
     shutil.rmtree(folder / "lib", ignore_errors=True)  # pip in the layout of Linux, which Wine would take for "Lib"
+    (folder / "DLLs" / "_wmi.pyd").unlink()  # calls a function that Wine 8 lacks; `platform` works without the module
     wheels = ["--python-platform", "windows", "--python-version", "3.14", "--only-binary", ":all:"]
     wanted = ["pip", "-r", "pyproject.toml", "--extra", "all", "-c", ".ci/constraints.txt"]
     target = folder / "Lib" / "site-packages"
