@@ -9,7 +9,7 @@ from typing import Final, Literal, Union, get_args, get_origin, get_type_hints, 
 
 from logctl.security.secrets import Secret
 
-type Shape = "str | list[Shape] | dict[str, Shape] | None"
+type Shape = str | list[Shape] | dict[str, Shape] | None
 """TEXT, NUMBER or BOOLEAN; a list with the shape of its entries; a table of fields; None if unknown or mixed."""
 TEXT: Final = "text"
 NUMBER: Final = "a number"

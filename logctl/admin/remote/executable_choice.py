@@ -19,8 +19,8 @@ from logctl.common.errors import OperationFailed
 class ExecutableChoice(NamedTuple):
     """`copied`: by the name of each machine that gets an executable with its installation. `upgraded`: the machines
     whose node gets the given executable by a rolling upgrade. `histories`: the new build history of each machine
-    whose executable is replaced while its node is stopped. `pythons`: the interpreter for each machine's unit, where
-    the executable needs a particular one."""
+    whose executable is replaced while its node is stopped. `pythons`: the interpreter for each machine's unit, if
+    the executable has compiled libraries."""
 
     copied: Mapping[str, LogctlExecutable]
     upgraded: tuple[str, ...]

@@ -111,7 +111,7 @@ class _PlannedFile(NamedTuple):
 class InstallNodes(NamedTuple):
     """A resolved request. `executables`: for the machines that need one, by name. `summary` and `warnings` are about
     the cluster as a whole. `histories`: the new build history of each machine whose executable is replaced.
-    `pythons`: the interpreter of each machine whose executable needs a particular one."""
+    `pythons`: the interpreter of each machine whose executable has compiled libraries."""
 
     nodes: tuple[PlannedNode, ...]
     executables: Mapping[str, LogctlExecutable]
