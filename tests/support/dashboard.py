@@ -158,8 +158,10 @@ class Dashboard:
         self._loop.call_later(_BEAT_S, self._watch_stalls, now_s)
 
     def _call(self, make: Callable[[], Any]) -> Any:
-        """Await something in the application's loop and context."""
+        """Await something in the application's loop and context. Raises the exception that ended the application."""
         assert self._loop is not None
+        if self.app._exception is not None:
+            raise self.app._exception
 
         async def run() -> Any:
             with self.app._context():
