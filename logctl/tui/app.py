@@ -14,9 +14,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from textual import events
+from textual._context import active_message_pump
 from textual.app import App, ComposeResult
 from textual.binding import Binding, BindingType
 from textual.message import Message
+from textual.widget import Widget
 
 from logctl.admin.listings.wording import counted
 from logctl.common.errors import LogctlError, UsageError
@@ -559,6 +561,15 @@ class DashboardApp(App[None], inherit_bindings=False):
     def shell_command(self, *commands: str) -> str:
         """A pipeline of these commands, each with the flags that name the shown cluster."""
         return " | ".join(self.cluster.command_line(command) if self.cluster else command for command in commands)
+
+    def _handle_exception(self, error: Exception) -> None:
+        """End the application with the error, unless the error comes from a widget that was mounting when the operator
+        quit. Textual then gives the widget no children, but still sends Mount."""
+        source = active_message_pump.get(self)
+        is_mounting = isinstance(source, Widget) and not source.is_mounted
+        is_ending = self._exit or not self.is_running
+        if not (is_ending and is_mounting):
+            super()._handle_exception(error)
 
     def _fatal_error(self) -> None:
         """Textual would print every local variable, unmasked records among them. `run_to_end` raises instead."""

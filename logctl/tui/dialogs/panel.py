@@ -67,8 +67,7 @@ class PanelScreen(Dialog[None]):
 
     @property
     def has_widgets(self) -> bool:
-        """False before the panel is composed, and once it is being removed. Textual also sends Mount to a screen whose
-        widgets it has skipped because the application ends."""
+        """False before the panel is composed, and once the panel is being removed."""
         return bool(self.query(".buttons") and self.query(".panel-keys"))
 
     def size_panel(self, inner_lines: int) -> None:

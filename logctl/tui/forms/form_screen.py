@@ -109,8 +109,6 @@ class FormScreen(PanelScreen):
         yield ClickableLine(classes="panel-keys")
 
     def on_mount(self) -> None:
-        if not self.has_widgets:
-            return
         self._is_composed = True
         set_title(self.query_one(".bottom-panel"), [(self.form.title, STRONG)])
         for key, read in self.form.lookups().items():

@@ -73,8 +73,6 @@ class ColumnScreen(Dialog[str]):
         )
 
     def on_mount(self) -> None:
-        if not self.query(DialogKeys):
-            return  # the application ends
         self._list("")
 
     def on_input_changed(self, event: Input.Changed) -> None:

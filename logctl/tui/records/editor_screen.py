@@ -76,8 +76,6 @@ class EditorScreen(Dialog[RecordDraft]):
             yield Select(_FORMS[part], value=field.form, allow_blank=False, compact=True, name=part)
 
     def on_mount(self) -> None:
-        if not self.query(DialogKeys):
-            return  # the application ends
         self._value.disabled |= self._forms["value"] == NULL
         is_new = not self._first.value.text and not self._key.disabled
         self.set_focus(self._key if is_new else self._topic if self._value.disabled else self._value)

@@ -89,8 +89,6 @@ class RecordScreen(Dialog[tuple[int, bool]]):
         yield DialogKeys(_HINTS, "workbench-keys")
 
     def on_mount(self) -> None:
-        if not self.query(DialogKeys):
-            return  # the application ends
         self.query_one("#search").display = False
         self._show_record()
 

@@ -3,7 +3,8 @@
 Textual gives a key to the widget that has the focus when the key arrives. Of ':groups' in one piece, all but the colon
 would miss the line that the colon opens. So a key waits here until the one before it has had its effect: a message
 follows that key from the focused widget up to the application, and what the key has set off is ahead of the message
-after a few rounds.
+after a few rounds. A key also waits for a dialog that is still opening: Textual runs priority bindings at once, and a
+dialog that escape closes at that stage is mounted without some of its widgets.
 """
 
 from __future__ import annotations
@@ -51,6 +52,9 @@ class TypedKeys:
 
     async def _handle_all(self) -> None:
         while self._waiting and self._app.screen_stack:
+            if not self._app.screen.is_mounted:
+                await self._app.screen._mounted_event.wait()
+                continue
             event = self._waiting.popleft()
             is_text = isinstance(self._app.focused, Input) and (isinstance(event, events.Paste) or event.is_printable)
             await self._handle(event)
