@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from typing import NamedTuple
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, executable_at
 from logctl.admin.remote.file_edits import unit_entries
-from logctl.admin.remote.interpreters import python_for
+from logctl.admin.remote.interpreters import python_for, python_in
 from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.survey import MachineSurvey
@@ -48,7 +47,8 @@ def choose_executable(
     new = [host.name for host in chosen if host.name not in site.machines]
     executable = given or (executable_at(None) if new else None)
     if executable is None:
-        return ExecutableChoice({}, (), (), {}, _pythons(nodes, chosen, machines, site, {}))
+        pythons, missing_pythons = _pythons(nodes, chosen, machines, site, {})
+        return ExecutableChoice({}, (), missing_pythons, {}, pythons)
     upgraded, warnings, histories = [], [], {}
     for name in [host.name for host in chosen if given and host.name in site.machines]:
         builds = site.machines[name]
@@ -67,8 +67,8 @@ def choose_executable(
     if new:
         warnings += _mixed_builds(site, executable, new, upgraded)
     copied = dict.fromkeys(new, executable)
-    pythons = _pythons(nodes, chosen, machines, site, copied)
-    return ExecutableChoice(copied, tuple(upgraded), tuple(warnings), histories, pythons)
+    pythons, missing_pythons = _pythons(nodes, chosen, machines, site, copied)
+    return ExecutableChoice(copied, tuple(upgraded), (*warnings, *missing_pythons), histories, pythons)
 
 
 def _pythons(
@@ -77,18 +77,24 @@ def _pythons(
     machines: Mapping[str, MachineSurvey],
     site: SiteBuilds,
     copied: Mapping[str, LogctlExecutable],
-) -> dict[str, str]:
-    """Return by machine the interpreter for the copied executable, or else for the installed executable. Raises
+) -> tuple[dict[str, str], tuple[str, ...]]:
+    """Return by machine the interpreter for the copied executable, or else for the installed executable, and warnings.
+
+    A node that has lost its Python keeps its unit's interpreter, so that the node can still get other settings. Raises
     OperationFailed if a machine cannot run the executable that it is to get."""
     pythons: dict[str, str | None] = {}
+    warnings = []
     for host in chosen:
         command = unit_entries(machines[host.name].unit_text or "").get("ExecStart", "")
         if host.name in copied:
             pythons[host.name] = python_for(nodes, host, copied[host.name].build, command)
-        else:
-            with suppress(OperationFailed):  # a node that has lost its Python can still get other settings
-                pythons[host.name] = python_for(nodes, host, site.machines[host.name].installed, command)
-    return {name: python for name, python in pythons.items() if python}
+            continue
+        try:
+            pythons[host.name] = python_for(nodes, host, site.machines[host.name].installed, command)
+        except OperationFailed as error:
+            pythons[host.name] = python_in(host, command)
+            warnings.append(f"the next start of the node on {host.name} may fail: {error.with_hint()}")
+    return {name: python for name, python in pythons.items() if python}, tuple(warnings)
 
 
 def reason_to_keep(machine: MachineBuilds, build: ExecutableBuild) -> str | None:

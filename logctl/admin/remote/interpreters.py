@@ -31,7 +31,7 @@ def python_for(nodes: RemoteNodes, host: RemoteHost, build: ExecutableBuild, com
     if not build.suffix:
         return None
     versioned = "python3." + "".join(re.findall(r"^\.cpython-3(\d+)", build.suffix))
-    names = filter(None, (_python_in(host, command), "python3", versioned))
+    names = filter(None, (python_in(host, command), "python3", versioned))
     answer = query_machine(nodes, host, [script_text("interpreter"), build.suffix, *names], Deadline(_QUERY_S))
     if answer["python"] is None:
         raise OperationFailed(
@@ -45,13 +45,13 @@ def python_for(nodes: RemoteNodes, host: RemoteHost, build: ExecutableBuild, com
 def command_for(nodes: RemoteNodes, host: RemoteHost, build: ExecutableBuild, command: str) -> str:
     """Return a unit's ExecStart with the interpreter for the build. A command that names no interpreter stays as it
     is. Raises OperationFailed if no interpreter fits."""
-    present, wanted = _python_in(host, command), python_for(nodes, host, build, command)
+    present, wanted = python_in(host, command), python_for(nodes, host, build, command)
     if present is None or wanted is None:
         return command
     return command.replace(unit_command(present, ()), unit_command(wanted, ()), 1)
 
 
-def _python_in(host: RemoteHost, command: str) -> str | None:
+def python_in(host: RemoteHost, command: str) -> str | None:
     """Return the interpreter in an ExecStart, which may also have a wrapper such as `taskset`."""
     before_executable = takewhile(lambda word: word != places_of(host).executable, command_words(command))
     return next((word for word in before_executable if PurePosixPath(word).name.startswith("python")), None)

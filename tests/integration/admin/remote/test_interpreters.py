@@ -40,4 +40,9 @@ def test_an_upgrade_takes_a_newer_python_and_a_rollback_the_former(site, server,
     assert "needs another Python" in site.install("k1", *new, "-y").err
     assert (upgrade(*new).code, python()) == (0, newer)
     assert (site.install("k1", *new, "-y").code, python()) == (0, newer)
+
+    server.program("python3.99", "exit 1")
+    processes, repeated = site.pids(), site.install("k1", "-y")
+    assert (repeated.code, python(), site.pids()) == (0, newer, processes)
+    assert "install python3.99 on k1" in repeated.out + repeated.err
     assert (upgrade("--previous").code, python()) == (0, sys.executable)
