@@ -1,11 +1,13 @@
-"""One sshd for all tests of a file."""
+"""One sshd for all tests of a file, and an empty inventory for each test."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from support.clusters.ssh_server import SshServer
+from support.clusters.ssh_site import SshSite
 
 
 @pytest.fixture(scope="module")
@@ -14,3 +16,11 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SshServer]:
     server.trust()
     yield server
     server.stop()
+
+
+@pytest.fixture
+def site(server: SshServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SshSite]:
+    monkeypatch.setenv("HOME", str(tmp_path))
+    site = SshSite([server], tmp_path)
+    yield site
+    site.kill()

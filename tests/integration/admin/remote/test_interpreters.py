@@ -4,7 +4,7 @@ import sys
 import sysconfig
 
 import pytest
-from support.clusters.ssh_site import SshSite, executable
+from support.clusters.ssh_site import executable
 from support.command_runner import run_command
 
 from logctl.admin.remote.file_edits import unit_entries
@@ -14,12 +14,9 @@ NEWER = ".cpython-399-x86_64-linux-gnu.so"
 
 
 @pytest.fixture
-def site(server, tmp_path, monkeypatch):
-    monkeypatch.setenv("HOME", str(tmp_path))
-    made = SshSite([server], tmp_path)
-    made.add(1)
-    yield made
-    made.kill()
+def site(site):
+    site.add(1)
+    return site
 
 
 def test_an_upgrade_takes_a_newer_python_and_a_rollback_the_former(site, server, tmp_path):

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from collections.abc import Iterator
-from pathlib import Path
 
-import pytest
 from support.clusters.ssh_server import SshServer
 from support.clusters.ssh_site import SshSite
 from support.command_runner import CommandResult, run_command
@@ -15,14 +12,6 @@ from support.ports import free_port
 from support.waiting import wait_until
 
 MECHANISMS = "sasl.enabled.mechanisms"
-
-
-@pytest.fixture
-def site(server: SshServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SshSite]:
-    monkeypatch.setenv("HOME", str(tmp_path))
-    made = SshSite([server], tmp_path)
-    yield made
-    made.kill()
 
 
 def ends(code: int, *words: str) -> CommandResult:

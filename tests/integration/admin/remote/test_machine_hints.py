@@ -4,11 +4,8 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
-from support.clusters.ssh_server import SshServer
 from support.clusters.ssh_site import CLUSTER, SshSite
 from support.command_runner import run_command
 from support.waiting import wait_until
@@ -17,12 +14,9 @@ from logctl.admin.contexts.contexts import site_folder
 
 
 @pytest.fixture
-def site(server: SshServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SshSite]:
-    monkeypatch.setenv("HOME", str(tmp_path))
-    made = SshSite([server], tmp_path)
-    made.add(1)
-    yield made
-    made.kill()
+def site(site):
+    site.add(1)
+    return site
 
 
 def printed(code: int, *words: str) -> str:

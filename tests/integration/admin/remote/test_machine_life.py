@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from pathlib import Path
-
-import pytest
 import yaml
-from support.clusters.ssh_server import SshServer
 from support.clusters.ssh_site import CLUSTER, SshSite
 from support.command_runner import CommandResult, run_command
 from support.ports import free_port
@@ -15,14 +10,6 @@ from support.waiting import wait_until
 
 from logctl.admin.contexts.contexts import path
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS
-
-
-@pytest.fixture
-def site(server: SshServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SshSite]:
-    monkeypatch.setenv("HOME", str(tmp_path))
-    made = SshSite([server], tmp_path)
-    yield made
-    made.kill()
 
 
 def succeeds(*words: str) -> CommandResult:

@@ -8,12 +8,10 @@ import socket
 import ssl
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 import yaml
-from support.clusters.ssh_server import SshServer
 from support.clusters.ssh_site import CLUSTER, SshSite, executable
 from support.command_runner import run_command
 from support.manual import Shell, blocks
@@ -26,14 +24,6 @@ from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.security import authority
-
-
-@pytest.fixture
-def site(server: SshServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SshSite]:
-    monkeypatch.setenv("HOME", str(tmp_path))
-    site = SshSite([server], tmp_path)
-    yield site
-    site.kill()
 
 
 def create_topic(name: str, assignment: str) -> None:
