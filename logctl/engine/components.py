@@ -408,7 +408,10 @@ class NodeComponents:
         self.log_notes()
         delta, now_ms = difference(old, new, records), self._clock()
         if any(kind == ResourceType.BROKER for kind, _ in delta.configs):
+            cordoned = self.settings.items("cordoned.log.dirs")
             self._take_dynamic_settings(new)
+            if self.settings.items("cordoned.log.dirs") != cordoned:
+                self.broker.lifecycle.send_heartbeat_soon()
         if old.quotas is not new.quotas:
             self.broker.client_quotas.configure(new.quotas)
             self.broker.clients.begin_sample(now_ms)  # earlier traffic is no part of a throttled burst

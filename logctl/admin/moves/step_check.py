@@ -85,7 +85,7 @@ def _cordon_warnings(
     lifted = {broker.name for broker in lifted_cordons(plan)}
     for broker in sorted(added & cordoned_brokers(facts_of(snapshot).log_dirs)):
         if str(broker) not in lifted:
-            yield f"broker {broker} is cordoned, and Apache Kafka refuses moves to it; {lifting_advice(broker)}"
+            yield f"broker {broker} is cordoned, so the cluster may refuse the move; {lifting_advice(broker)}"
 
 
 def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:

@@ -6,7 +6,7 @@ Brokers are put in one row in which racks alternate (a1 b1 c1 a2 b2 ...). Partit
 along that row, so leaders spread evenly. Its followers are taken from the row behind the leader, preferring racks
 that the partition does not have yet; each time the leaders have gone once round, the followers are shifted by one, so
 that the partitions of one leader do not all share the same followers. Fenced brokers get replicas only when the
-others do not suffice, and never lead.
+others do not suffice, and never lead. Cordoned brokers get none (KIP-1066).
 """
 
 from __future__ import annotations
@@ -20,19 +20,26 @@ from logctl.wire.errors import WireError
 
 
 def place(
-    brokers: Sequence[BrokerRegistration], partitions: int, replication_factor: int, start: int
+    brokers: Sequence[BrokerRegistration],
+    partitions: int,
+    replication_factor: int,
+    start: int,
+    *,
+    is_internal: bool = False,
 ) -> list[tuple[int, ...]]:
     """Replicas for `partitions` new partitions, preferred leader first. `start` says where in the row to begin.
-    Cordoned brokers are left out where the others are enough.
+    An internal topic uses cordoned brokers if the others are too few, because no group could work without that topic.
 
     Raises WireError INVALID_REPLICATION_FACTOR when there are too few brokers, or none that may lead.
     """
     uncordoned = [broker for broker in brokers if not broker.is_cordoned]
-    row = _alternate(uncordoned if len(uncordoned) >= replication_factor else brokers)
+    needs_cordoned = is_internal and len(uncordoned) < replication_factor
+    row = _alternate(brokers if needs_cordoned else uncordoned)
     if replication_factor > len(row):
+        usable = "registered" if len(row) == len(brokers) else "registered and not cordoned"
         raise WireError(
             errors.INVALID_REPLICATION_FACTOR,
-            f"Replication factor {replication_factor} is more than the {len(row)} broker(s) registered",
+            f"Replication factor {replication_factor} is more than the {len(row)} broker(s) {usable}",
         )
     leaders = [broker for broker in row if broker.active]
     if not leaders:

@@ -89,7 +89,7 @@ def _alter(
 
 
 def _check(terms: ElectionRules, partition: PartitionRegistration, wanted: list[int], may_resize: bool) -> None:
-    check_assignment(terms.image, wanted, None)
+    check_assignment(terms.image, wanted, None, partition.replicas)
     size = len([one for one in partition.replicas if one not in partition.removing])
     if not may_resize and len(wanted) != size:
         raise WireError(

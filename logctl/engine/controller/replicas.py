@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from logctl.engine.controller.image import UNASSIGNED_DIRECTORY, Image, PartitionRegistration
 from logctl.engine.controller.snapshot import partition_record
@@ -33,8 +33,13 @@ def default_directory(image: Image, broker_id: int) -> bytes:
     return usable[0] if len(usable) == 1 else UNASSIGNED_DIRECTORY
 
 
-def check_assignment(image: Image, replicas: Sequence[int], replication_factor: int | None) -> None:
-    """Refuse a hand-made replica list. Raises WireError INVALID_REPLICA_ASSIGNMENT."""
+def check_assignment(
+    image: Image, replicas: Sequence[int], replication_factor: int | None, present: Collection[int] = ()
+) -> None:
+    """Refuse a hand-made replica list. Raises WireError INVALID_REPLICA_ASSIGNMENT.
+
+    `present`: the brokers that have a replica already. These may be cordoned, unlike in Apache Kafka, so that a drained
+    broker's partitions can still change their preferred leaders."""
 
     def refuse(message: str) -> WireError:
         return WireError(errors.INVALID_REPLICA_ASSIGNMENT, message)
@@ -44,6 +49,9 @@ def check_assignment(image: Image, replicas: Sequence[int], replication_factor: 
     unknown = next((broker_id for broker_id in replicas if broker_id not in image.brokers), None)
     if unknown is not None:
         raise refuse(f"Broker {unknown} is given as a replica, but no such broker is registered")
+    for broker_id in replicas:
+        if image.brokers[broker_id].is_cordoned and broker_id not in present:
+            raise refuse(f"Broker {broker_id} is given as a replica, but all its log directories are cordoned")
     if len(set(replicas)) < len(replicas):
         raise refuse(f"The replica list {list(replicas)} names a broker more than once")
     if replication_factor is not None and len(replicas) != replication_factor:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.image import ResourceType, TopicImage
-from logctl.engine.controller.names import case_collision, check_topic_name, collision
+from logctl.engine.controller.names import INTERNAL_TOPICS, case_collision, check_topic_name, collision
 from logctl.engine.controller.placement import place
 from logctl.engine.controller.replicas import check_assignment, new_partition
 from logctl.engine.controller.share_state_topic import check_share_state_topic
@@ -155,7 +155,8 @@ def _replicas(controller: Controller, topic: CreatableTopic) -> list[tuple[int, 
         raise WireError(errors.INVALID_PARTITIONS, "The number of partitions must be at least 1, or -1 for the default")
     factor = rules.default_replication_factor if topic.replication_factor == -1 else topic.replication_factor
     count = rules.default_partitions if topic.num_partitions == -1 else topic.num_partitions
-    return place(brokers, count, factor, start=_next_start(controller, topic.name))
+    start = _next_start(controller, topic.name)
+    return place(brokers, count, factor, start, is_internal=topic.name in INTERNAL_TOPICS)
 
 
 def _next_start(controller: Controller, name: str) -> int:
