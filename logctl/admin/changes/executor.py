@@ -61,6 +61,7 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, ob
 from logctl.admin.changes.state_check import (
     Remaining,
     about,
+    advanced_meanwhile,
     agrees,
     ended_meanwhile,
     gone_sentence,
@@ -217,7 +218,8 @@ def _still_left(plan: Plan, previewed: Remaining, now: Snapshot) -> Remaining:
 
 
 def _refuse_stale(plan: Plan, now: Snapshot) -> None:
-    moved = [(change, state_of(now, change.resource)) for change in plan.changes]
+    advanced = advanced_meanwhile(plan, now)
+    moved = [(change, state_of(now, change.resource)) for change in plan.changes if change.resource not in advanced]
     moved = [(change, seen) for change, seen in moved if not agrees(seen, change.before, now.types)]
     if moved:
         raise stale(moved, now.types)

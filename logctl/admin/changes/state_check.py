@@ -193,6 +193,21 @@ def ended_meanwhile(plan: Plan, snapshot: Snapshot) -> dict[Resource, str]:
     }
 
 
+def advanced_meanwhile(plan: Plan, snapshot: Snapshot) -> set[Resource]:
+    """Return the groups whose members the plan removes, and whose offsets have only advanced since the plan was made.
+    They do not make the plan stale: those members keep committing while the operator reads the preview."""
+    running = {
+        resource for step in plan.steps if step.arguments.get("remove_members") for resource in about(plan, step)
+    }
+    advanced = set()
+    for resource, before, _ in plan.changes:
+        if resource in running and before and (seen := state_of(snapshot, resource)):
+            present = seen["offsets"]
+            if all(present.get(name, -1) >= offset for name, offset in before["offsets"].items()):
+                advanced.add(resource)
+    return advanced
+
+
 def ended_sentence(resource: Resource) -> str:
     """Return the message for a resource that has ended by itself, or '' if its kind never does."""
     return _ENDED_BY_ITSELF.get(resource.kind, "").format(name=resource.name)

@@ -1,10 +1,15 @@
 """A change of groups takes only the selected groups and members, and spares what is in use."""
 
-from contextlib import closing
+from contextlib import closing, nullcontext
 
 import pytest
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, TopicPartition
 from support.clients.librdkafka import SILENCE
+
+from logctl.admin.changes.registry import find
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.runner import Confirmation, plan_change
+from logctl.common.errors import StalePlan
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 
@@ -63,6 +68,23 @@ def test_a_group_with_a_member_is_changed_only_by_removing_the_member(logctl):
         logctl("topic trim @:0 --before-offset 3 -y")
         found = logctl.consequences("group reset @ --topic @:0 --to-earliest --remove-members")["members-removed"]
         assert "discard up to 2 deleted records" in found["message"]
+
+
+@pytest.mark.parametrize(("committed", "failure", "offset"), [(2, None, 4), (0, StalePlan, 0)])
+def test_a_running_group_may_advance_between_the_preview_and_its_reset(logctl, committed, failure, offset):
+    settings = {"group.id": logctl.topic, "enable.auto.commit": False, "logger": SILENCE}
+    arguments = {"groups": [logctl.topic], "topic": [f"{logctl.topic}:0"], "to_offset": 4, "remove_members": True}
+    with (
+        closing(Consumer({"bootstrap.servers": logctl.bootstrap, **settings})) as consumer,
+        open_session(ClusterTarget(logctl.bootstrap), 30) as session,
+    ):
+        consumer.subscribe([logctl.topic])
+        assert consumer.poll(30).offset() == 1
+        run = plan_change(session, find("group", "reset").operation(arguments))
+        consumer.commit(offsets=[TopicPartition(logctl.topic, 0, committed)], asynchronous=False)
+        with pytest.raises(failure) if failure else nullcontext():
+            list(run.events(Confirmation(yes=True)))
+        assert logctl.offsets()[0] == offset
 
 
 def test_a_reset_of_all_topics_names_the_filled_partitions_without_an_offset(logctl):
