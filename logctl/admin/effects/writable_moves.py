@@ -152,7 +152,8 @@ def _pass_gate(obstacles: Mapping[str, str], plan: Plan, wave: Step) -> None:
         for reason, names in topics.items()
     ]
     if plan.undoes:
-        pass_gates(closed, (), f"run `logctl reassign rollback {plan.undoes} {{}}`")
+        rollback = f"run `logctl reassign rollback {plan.undoes} {{}}`"
+        pass_gates(closed, (), rollback if "undoes" in wave.arguments else "repeat the original command and add {}")
     pass_gates(closed, wave.arguments.get("allowed", GATES))
 
 

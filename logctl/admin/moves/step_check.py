@@ -50,7 +50,7 @@ def check_moves(plan: Plan, session: Session, observe: Observe) -> Plan:
         _refuse_stopped_targets(waves, snapshot, is_undo=bool(undoes))
     closed = closed_gates(waves, snapshot, rate, rolls_back=bool(undoes or steps[0].arguments.get("rolls_back")))
     plan = plan._replace(warnings=(*plan.warnings, *_cordon_warnings(plan, waves, snapshot)))
-    is_rollback = undoes and all(change.resource.kind != "move" for change in plan.changes)
+    is_rollback = "undoes" in steps[0].arguments  # the undo of a cancellation takes no move back
     return _passed(plan, closed, _allowed(plan, steps[0]), f"reassign rollback {undoes}" if is_rollback else "")
 
 

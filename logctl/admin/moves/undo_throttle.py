@@ -1,4 +1,4 @@
-"""Fits the throttle of a move's undo to the present cluster."""
+"""Fits the undo of a move or of a cancellation to the present cluster, above all its throttle."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, unclaimed_settings
 from logctl.admin.moves.limits import pace_of
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, throttled
-from logctl.admin.moves.schedule import resources_for, schedule, with_wave_arguments
+from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule, with_wave_arguments
 from logctl.admin.moves.throttles import ThrottleSettings
 from logctl.client.admin.configs import Entity
 
@@ -20,6 +20,8 @@ def completed_undo(plan: Plan, session: Session) -> Plan:
     that the undone plan allowed; any other plan as it is."""
     if not plan.undoes:
         return plan
+    if any(change.resource.kind == "move" for change in plan.changes):
+        return _moves_again(plan, session)
     lifted = lifted_cordons(plan)
     steps = sorted(plan.steps, key=lambda step: lifted.isdisjoint(step.about))
     plan = plan._replace(steps=with_wave_arguments(steps, undoes=plan.undoes, allowed=[], elects=True))
@@ -27,6 +29,18 @@ def completed_undo(plan: Plan, session: Session) -> Plan:
         return with_default_throttle(plan, session)
     settings = unclaimed_settings(observe(session, SnapshotRequest(None, resources=(CLAIMS, UNCLAIMED))))
     return plan._replace(steps=tuple(_with_lists(step, settings) for step in plan.steps))
+
+
+def _moves_again(undo: Plan, session: Session) -> Plan:
+    """Return the undo of a cancellation as a new reassignment to the same targets, with the default throttle."""
+    moves = _scheduled(undo, session).plan(undo.title)
+    return undo._replace(
+        changes=moves.changes,
+        steps=with_wave_arguments(moves.steps, allowed=[]),
+        wants=moves.wants,
+        notes=() if moves.steps else ("the partitions already have the replicas of the cancelled moves",),
+        warnings=(*undo.warnings, *moves.warnings),
+    )
 
 
 def _with_lists(step: Step, settings: ThrottleSettings) -> Step:
@@ -42,14 +56,19 @@ def with_default_throttle(undo: Plan, session: Session) -> Plan:
     """Return the undo with the default throttle if it only adds replicas, and no other plan holds the throttles."""
     if not _only_adds_replicas(undo):
         return undo
-    limits = pace_of("auto", None)._replace(is_default=True)
-    snapshot = observe(session, SnapshotRequest(None, resources=resources_for(limits)))
-    scheduled = schedule((target._replace(origin=()) for target in targets_of_plan(undo)), snapshot, limits)
-    if claims_in(snapshot) or (claim := scheduled.claim()) is None:
+    scheduled = _scheduled(undo, session)
+    if claims_in(scheduled.snapshot) or (claim := scheduled.claim()) is None:
         return undo._replace(warnings=(*undo.warnings, *scheduled.throttle_warnings))
     steps = with_wave_arguments(undo.steps, throttle=claim.for_waves())
     wants = undo.wants._replace(resources=(*undo.wants.resources, claim.resource))
     return throttled(undo._replace(steps=steps, wants=wants), claim, replaces=False, is_implied=True)
+
+
+def _scheduled(undo: Plan, session: Session) -> MoveSchedule:
+    """Return the schedule of the undo's moves from the present replicas, with the default throttle."""
+    limits = pace_of("auto", None)._replace(is_default=True)
+    snapshot = observe(session, SnapshotRequest(None, resources=resources_for(limits)))
+    return schedule((target._replace(origin=()) for target in targets_of_plan(undo)), snapshot, limits)
 
 
 def _only_adds_replicas(plan: Plan) -> bool:

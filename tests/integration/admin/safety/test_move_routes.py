@@ -1,12 +1,17 @@
 """Moves meet the same gates by every route, and a drain succeeds only on an empty broker."""
 
 import json
+import os
 import re
 
 import pytest
 from support.change_laws.cluster import three_nodes
 from support.change_laws.operator import Crash, Operator
 from support.change_laws.reader import StateReader
+
+from logctl.admin.changes.registry import find
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.runner import Confirmation, plan_change
 
 pytestmark = pytest.mark.smoke
 SHRINK = "reassign move t:0 --to 1 --throttle none"
@@ -139,3 +144,17 @@ def test_the_undo_of_a_deletion_gives_the_way_back_to_the_chosen_brokers(cluster
         assert operator.run(line).code == 0
     warnings = operator.run("audit undo last --dry-run -o json").json["warnings"]
     assert any("`logctl reassign execute --topic pinned --to-brokers 1,2`" in warning for warning in warnings)
+
+
+def test_the_undo_of_a_cancellation_is_a_whole_move(run, cluster, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))  # the operator's journal
+    run("topic create late --replica-assignment 1 --config min.insync.replicas=2")
+    run("record produce late", stdin=b"\n".join(os.urandom(5000).hex().encode() for _ in range(900)))
+    with open_session(ClusterTarget(cluster[0]), 30) as session:
+        move = find("reassign", "move").operation({"partitions": ["late:0"], "to": "2,3", "throttle": "10KiB"})
+        assert plan_change(session, move).start(Confirmation(yes=True)) == {}
+    run("reassign cancel -y")
+    actions = [step["action"] for step in run("audit undo last --dry-run -o json").json["steps"]]
+    assert {"throttles.set", "min-isr.lower", "replicas.move"} <= set(actions)
+    run("audit undo last -y")
+    assert run("reassign move late:0 --to 2,3 --dry-run -o json").json["steps"] == []
