@@ -18,7 +18,7 @@ from logctl.admin.moves.leftovers import CLAIMS
 from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.owned_throttles import SET_THROTTLES
 from logctl.admin.moves.reassignments import MOVES, targets_in
-from logctl.admin.partitions.cordoned import cordoned_brokers, lifting_advice
+from logctl.admin.partitions.cordoned import cordon_sentence, cordoned_brokers, lifting_advice
 from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import OperationFailed
@@ -89,12 +89,17 @@ def _cordon_warnings(
 
 
 def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:
-    """Check the steps that cancel moves, as `check_moves` checks the moves."""
+    """Check the steps that cancel moves, as `check_moves` checks the moves. Warn of a drain's cordon, which stays."""
     for step in (step for step in plan.steps if step.action == "move.cancel"):
         names = {resource.name for resource in step.about}
         snapshot = observe(SnapshotRequest(tuple(by_topic(map(parse_place, names))), resources=(MOVES,)))
         moving = [held for held in every_partition(snapshot) if place_text(held.place) in names]
         plan = _passed(plan, list(cancel_gates(moving, snapshot.brokers)), _allowed(plan, step))
+        staying = {broker for held in moving for broker in held.settled if broker not in held.target}
+        log_dirs = facts_of(observe(SnapshotRequest(resources=(DISKS,)))).log_dirs if staying else ()
+        if cordoned := staying & cordoned_brokers(log_dirs):
+            warning = f"the cancellation lifts no cordon: {cordon_sentence(cordoned)}"
+            plan = plan._replace(warnings=(*plan.warnings, warning))
     return plan
 
 

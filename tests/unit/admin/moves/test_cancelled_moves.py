@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 from support.fakes.fixed_results import fix_results
+from support.fakes.move_snapshots import gated, snapshot
 
 from logctl.admin.changes.account import ChangeAccount
 from logctl.admin.changes.events import ItemFailed
@@ -82,3 +83,11 @@ def test_an_undo_forecasts_no_copy_for_a_move_that_it_only_cancels(monkeypatch, 
     undo = Plan("", (change,), (Step("replicas.move", "move", {}),), undoes="p")
     [copies] = consequences.moved_replica_consequences(undo, Mock())
     assert copies.fields["copied_bytes"] == copied_bytes
+
+
+@pytest.mark.parametrize(("cordoned", "count"), [(2, 1), (1, 0)])
+def test_a_cancellation_warns_of_the_cordon_of_the_broker_that_was_being_drained(cordoned, count):
+    log_dirs = [Mock(broker=broker, failure=None, cordoned=broker == cordoned) for broker in (1, 2, 3)]
+    seen = snapshot((1, 3, 2), moving=["a:0"], log_dirs=log_dirs)
+    plan = gated(CancelMoves().plan(seen), seen)
+    assert ["of broker 2" in warning for warning in plan.warnings if "cordon" in warning] == [True] * count
