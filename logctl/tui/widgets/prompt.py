@@ -27,8 +27,9 @@ class Match(NamedTuple):
     about: str = ""
 
 
-class _JoiningInput(Input):
-    """Takes all lines of a pasted text, such as indented JSON; `Input` drops the lines behind the first."""
+class _JoiningInput(Input, can_focus=False):
+    """Takes all lines of a pasted text, such as indented JSON; `Input` drops the lines behind the first. Can have the
+    focus only once the prompt was opened: at the start, Textual would focus the hidden line, and give it early keys."""
 
     def _on_paste(self, event: events.Paste) -> None:
         event.stop()
@@ -83,6 +84,7 @@ class Prompt(Vertical):
         line.value = text
         line.cursor_position = len(text)
         self.add_class("open")
+        line.can_focus = True
         line.focus()
         self._suggest(text)
 

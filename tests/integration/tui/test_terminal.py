@@ -85,6 +85,13 @@ def test_the_terminal_is_as_before_after_quitting(node):
     assert terminal.after == terminal.before
 
 
+def test_a_key_that_is_typed_on_the_first_frame_reaches_the_view(node):
+    terminal = Terminal("-b", node.address)
+    terminal.until("Topics")
+    terminal.press("Q")
+    assert terminal.end() == 0
+
+
 def test_a_light_background_changes_the_theme_and_its_answer_is_no_key(node):
     terminal = Terminal("-b", node.address, "topics")
     terminal.until("\x1b]11;?")
