@@ -154,9 +154,7 @@ def dash_command(
     from logctl.tui.run import run
 
     target = chosen_target(bootstrap, context, command_config, properties)
-    _note_recording(
-        run(target, resolve_connection(target, ask_unseen), view, about, read_only=read_only, record=record)
-    )
+    _note_each(run(target, resolve_connection(target, ask_unseen), view, about, read_only=read_only, record=record))
 
 
 def _properties(masks: Iterable[str], registry: str | None, connect: str | None, schema: str | None) -> list[str]:
@@ -201,11 +199,11 @@ def _show_demo(
             record=record,
             start=cluster,
         )
-    _note_recording(said)
+    _note_each(said)
 
 
-def _note_recording(sentence: str) -> None:
-    if sentence:
+def _note_each(sentences: Iterable[str]) -> None:
+    for sentence in filter(None, sentences):
         note(sentence)
 
 

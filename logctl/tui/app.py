@@ -587,7 +587,6 @@ class DashboardApp(App[None], inherit_bindings=False):
             text = f"quit again to exit and interrupt {counted(len(running), 'running job')}"
             self._status.show_notice(StatusNotice(text, is_error=True, confirms_quit=True))
             return
-        for job in running:
-            job.cancel()
+        self.jobs.interrupt(running)
         self.collector.close()
         self.exit()

@@ -80,8 +80,8 @@ def run(
     label: str = "",
     record: Path | None = None,
     start: ClusterStart | None = None,
-) -> str:
-    """Show the cluster until the operator quits; answers a sentence about the recording, if there is one.
+) -> list[str]:
+    """Show the cluster until the operator quits, and return sentences about interrupted changes and the recording.
 
     `label`: what the cluster is called there, by default its context or address. Nothing is read before the `start` is
     over. Raises UsageError for a view that does not exist, and for a file that does.
@@ -90,16 +90,18 @@ def run(
     cluster = ShownCluster(target, connection_settings, read_only=read_only, name=label)
     recorder = ReadingRecorder(record, cluster.label) if record is not None else None
     try:
-        _show(cluster, view, argument, recorder, start)
+        interruptions = _show(cluster, view, argument, recorder, start)
     finally:
         if recorder is not None:
             recorder.close()
-    return recorder.summary if recorder is not None else ""
+    return [*interruptions, *([recorder.summary] if recorder is not None else [])]
 
 
 def _show(
     cluster: ShownCluster, view: str, argument: str, recorder: ReadingRecorder | None, start: ClusterStart | None
-) -> None:
+) -> list[str]:
+    """Run the dashboard, and return a sentence for each interrupted change. Nothing is left of a demo's changes."""
+
     @contextmanager
     def connect() -> Iterator[Session]:
         if start is not None:
@@ -145,6 +147,7 @@ def _show(
                 app.run_to_end()
         finally:
             frame.is_left = SameScreenDriver.has_left
+    return list(app.jobs.interruptions()) if start is None else []
 
 
 def _waiting_text(start: ClusterStart) -> str:

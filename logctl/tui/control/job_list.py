@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from textual.message import Message
@@ -29,6 +29,7 @@ class JobList(list["Job"]):
     def __init__(self, app: DashboardApp) -> None:
         super().__init__()
         self._app = app
+        self._interrupted: list[Job] = []
 
     def start(self, title: str, command: str, make: MakeRun, edit: Callable[[], None] | None = None) -> Job:
         """Plan a change beside the screen, and show its progress. `edit`: opens its form again."""
@@ -42,6 +43,24 @@ class JobList(list["Job"]):
         self.publish()
         self.show(job)
         return job
+
+    def interrupt(self, jobs: list[Job]) -> None:
+        """Cancel the jobs because the operator quits."""
+        self._interrupted = [job for job in jobs if job.confirmed_s is not None]
+        for job in jobs:
+            job.cancel()
+
+    def interruptions(self) -> Iterator[str]:
+        """Yield for the shell what each change that the operator's quit has interrupted leaves, and how to go on."""
+        from logctl.tui.control.jobs import JobState
+
+        for job in (job for job in self._interrupted if job.state is not JobState.DONE):
+            sentence = f"interrupted {job.title}" + (f": {job.error.message}" if job.error else "")
+            if job.checklist is not None:
+                sentence += "; `logctl playbook history` has the id of the run to resume or roll back"
+            elif job.plan_id:
+                sentence += f"; run `logctl audit resume {job.plan_id}` or `logctl audit undo {job.plan_id}`"
+            yield sentence
 
     def publish(self) -> None:
         """Put the jobs into the store, where views find them."""

@@ -27,6 +27,11 @@ class Dialog[Answer](ModalScreen[Answer]):
         if self.app.screen is self:
             self.dismiss()
 
+    def quit(self) -> None:
+        """Close the dialog, which would hide a warning of running jobs, and quit the dashboard."""
+        self.close()
+        self.app.call_later(self.app.action_quit)
+
     def on_click(self, event: events.Click) -> None:
         """Close after a click beside the dialog, except for the rest of the double click that opened the dialog."""
         is_outside = not any(child.region.contains_point(event.screen_offset) for child in self.children)

@@ -286,8 +286,8 @@ class JobScreen(PanelScreen):
         if self._shown_state.over and pressed in ("esc", "q"):
             pressed = "enter"
         run = next((key.run for key in self._keys() if key.key == pressed), None)
-        if self._shown_state.over and pressed == "Q":
-            run = self._quit
+        if pressed == "Q" and (self._shown_state.over or self._shown_state is JobState.RUNNING):
+            run = self.quit
         if run is not None:
             run()
         elif pressed in _SCROLLS and not (self._takes_text and pressed in ("home", "end")):
@@ -299,10 +299,6 @@ class JobScreen(PanelScreen):
         elif pressed == "c" and self.job.command:
             self._copy()
         event.stop()
-
-    def _quit(self) -> None:
-        self.close()
-        self.app.call_later(self.app.action_quit)
 
     def on_button_pressed(self, event: Button.Pressed) -> None:
         event.stop()

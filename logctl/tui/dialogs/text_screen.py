@@ -36,6 +36,9 @@ class TextScreen(Dialog[None]):
         if event.key in ("escape", "enter", "q"):
             event.stop()
             self.close()
+        elif event.key == "Q":
+            event.stop()
+            self.quit()
         elif event.key == "c":
             event.stop()
             self.app.copy_to_clipboard("\n".join(self._lines))

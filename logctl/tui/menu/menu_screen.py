@@ -100,6 +100,8 @@ class MenuScreen(Dialog[None]):
         key = event.character if event.is_printable else event.key
         if key in ("escape", "q", "a"):
             self.close()
+        elif key == "Q":
+            self.quit()
         elif key in _MOVES:
             self._table.move(_MOVES[key])
         elif key == "enter":

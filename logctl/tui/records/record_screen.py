@@ -171,6 +171,7 @@ class RecordScreen(Dialog[tuple[int, bool]]):
         return {
             "escape": self._end_search if self._search.value else partial(self.dismiss, (self._index, False)),
             "q": partial(self.dismiss, (self._index, False)),
+            "Q": self.quit,
             "e": partial(self.dismiss, (self._index, True)),
             "j down": partial(view.move, 1),
             "k up": partial(view.move, -1),

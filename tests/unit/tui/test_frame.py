@@ -71,6 +71,16 @@ def test_a_click_on_the_hint_or_beside_a_dialog_without_input_closes_the_dialog(
             dash.wait_until(lambda: len(dash.app.screen_stack) == 1, "the dialog to close")
 
 
+@pytest.mark.parametrize(("key", "hint"), [("a", "esc close"), ("d", "esc back")])
+def test_a_dialog_without_input_has_the_key_that_quits(key, hint):
+    with replayed("groups", size=SMALL) as dash:
+        dash.wait_for("keeping up")
+        dash.press(key)
+        dash.wait_for(hint)
+        dash.burst("Q")
+        wait_until(lambda: dash.app.return_code == 0, "the end of the dashboard")
+
+
 def test_only_a_click_on_the_hint_closes_a_dialog_with_input():
     with replayed("groups", size=SMALL) as dash:
         for make in (lambda: AskScreen("File", (), str), lambda: StatementScreen(""), lambda: SecretScreen("Password")):
