@@ -133,7 +133,8 @@ def set_(
     limits: Annotated[
         Mapping[str, str],
         Argument(
-            "The quota limits to set, such as producer_byte_rate=10MiB or request_percentage=200.",
+            "The quota limits to set, such as producer_byte_rate=10MiB or request_percentage=200. The value 'none' "
+            "removes a limit.",
             "LIMIT=VALUE",
             missing="no quota limit was given",
         ),
@@ -156,7 +157,9 @@ def set_(
 
     subject = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
     refuse_certain(quota_mismatches(subject.parts))
-    return ChangeQuota(subject, {key: parse_limit(key, text) for key, text in limits.items()})
+    return ChangeQuota(
+        subject, {key: None if text == "none" else parse_limit(key, text) for key, text in limits.items()}
+    )
 
 
 @change(

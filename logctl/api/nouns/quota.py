@@ -98,7 +98,8 @@ class QuotaCommands(QuotaExport):
         Returns the plan of `logctl quota set`; its `apply()` makes the change.
 
         Args:
-            limits: The quota limits to set, such as producer_byte_rate=10MiB or request_percentage=200.
+            limits: The quota limits to set, such as producer_byte_rate=10MiB or request_percentage=200. The value
+                'none' removes a limit.
             user: The user that the quota applies to.
             client: The client id that the quota applies to.
             ip: The IP address that the quota applies to.

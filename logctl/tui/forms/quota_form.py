@@ -128,10 +128,11 @@ class QuotaForm(HandMadeForm):
         entity = self._entity(values)
         defaults = {f"{name}_defaults": True for name, text in entity.items() if text == DEFAULT_ENTITY}
         named = {name: text for name, text in entity.items() if text != DEFAULT_ENTITY}
-        if removed := self._removed(values):
-            return change_request("quota unset", limits=removed, **named, **defaults)
+        removed = self._removed(values)
         limits = {name: values[name] for name in self._limits(values) if values[name] is not None}
-        return change_request("quota set", limits=limits, **named, **defaults)
+        if removed and limits.items() <= self._given_limits.items():
+            return change_request("quota unset", limits=removed, **named, **defaults)
+        return change_request("quota set", limits=limits | dict.fromkeys(removed, "none"), **named, **defaults)
 
     def check(self, values: FieldValues) -> None:
         entity, limits = self._entity(values), self._limits(values)
@@ -139,10 +140,7 @@ class QuotaForm(HandMadeForm):
             raise FieldProblem(
                 next(iter(entity)), "name the quota's IP address" if "ip" in entity else "name a user or a client id"
             )
-        removed = self._removed(values)
-        if removed and any(values[name] not in (None, self._given_limits.get(name)) for name in limits):
-            raise FieldProblem(removed[0], "one change cannot both remove and set quota limits: make two changes")
-        if not removed and all(values[name] is None for name in limits):
+        if not self._removed(values) and all(values[name] is None for name in limits):
             raise FieldProblem(limits[0], "enter a limit")
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:

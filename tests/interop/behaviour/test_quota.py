@@ -156,3 +156,12 @@ def test_the_quota_that_applies_is_explained(logctl: Logctl, fresh: Fresh, clust
 @only("ours")
 def test_what_is_wrong_is_found_before_connecting(logctl: Logctl, arguments: tuple[str, ...], sentence: str) -> None:
     assert sentence in logctl("quota", *arguments, env=NOWHERE, code=2).err
+
+
+def test_one_change_sets_a_limit_and_removes_another(logctl: Logctl, fresh: Fresh) -> None:
+    user = fresh("bob")
+    logctl("quota", "set", "--user", user, "producer_byte_rate=2MiB")
+    logctl("quota", "set", "--user", user, "producer_byte_rate=none", "consumer_byte_rate=2MiB")
+    assert limits(logctl, "--user", user) == {f"user={user}": {"consumer_byte_rate": 2 << 20}}
+    logctl("audit", "undo", "last", "-y")
+    assert limits(logctl, "--user", user) == {f"user={user}": {"producer_byte_rate": 2 << 20}}

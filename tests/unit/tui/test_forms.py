@@ -141,8 +141,8 @@ def test_a_retention_needs_a_unit():
 def test_an_emptied_limit_is_removed_and_never_ignored():
     opened = form("quota set", user_defaults=True, limits={"producer_byte_rate": "1MiB", "consumer_byte_rate": "2MiB"})
     assert command(opened, producer_byte_rate=None) == "quota unset producer_byte_rate --user-defaults"
-    with pytest.raises(FieldProblem, match="cannot both remove and set quota limits"):
-        command(opened, producer_byte_rate=None, consumer_byte_rate="3MiB")
+    both = command(opened, producer_byte_rate=None, consumer_byte_rate="3MiB")
+    assert both == "quota set consumer_byte_rate=3MiB producer_byte_rate=none --user-defaults"
 
 
 def test_a_role_becomes_a_preset_and_a_hidden_field_is_left_out():
