@@ -128,9 +128,11 @@ def _fill(scene):
         logctl(f"topic create {name} -y --replica-assignment", ",".join((["1:2", "2:3", "3:1"] * 4)[:partitions]))
     barrier.wait()
     producer = Producer({"bootstrap.servers": scene.address, "log_level": 0})
+    first_ms = int(time.time() * 1000) - len(_ORDERS)  # a fast machine would give all records one timestamp
     for name in TOPICS:
         for number, value in enumerate({"odd": _ODD, "empty": ()}.get(name, _ORDERS)):
-            producer.produce(name, value, f"k{number % 9}", headers=[("trace", str(number)), ("none", None)])
+            headers = [("trace", str(number)), ("none", None)]
+            producer.produce(name, value, f"k{number % 9}", headers=headers, timestamp=first_ms + number)
     assert producer.flush(60) == 0
     admin = AdminClient({"bootstrap.servers": scene.address, "log_level": 0})
     for offset, group in enumerate(GROUPS, 1):
