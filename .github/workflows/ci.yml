@@ -22,7 +22,7 @@ jobs:
       matrix:
         stage: [lint, quick, integration, interop]
     container:
-      image: python:3.14-bookworm # .ci/run names Debian's packages, and the versions are pinned for this Python
+      image: python:${{ matrix.stage == 'quick' && '3.15' || '3.14' }}-bookworm # .ci/run names Debian's packages
       options: --init --privileged # tests detach nodes, mount small volumes and create network namespaces
     steps:
       - name: Install the system's tools

@@ -1,4 +1,4 @@
-# The quick set on the newest Python. It has no constraints, whose versions may have no wheels for that Python.
+# The quick set on the newest Python. It has no constraints, so it tries the versions that users get.
 name: Newest versions
 
 on:
