@@ -32,6 +32,8 @@ def loads(text: str) -> Any:
     RecursionError."""
     try:
         return _DECODER.decode(text)
+    except RecursionError:  # simplejson's is a JSONDecodeError too, which callers would take for wrong syntax
+        raise RecursionError("the document is nested too deeply") from None
     except simplejson.JSONDecodeError as error:
         raise ValueError(f"{error.msg.lower()} (column {error.colno})") from None
 
