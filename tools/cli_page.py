@@ -65,7 +65,8 @@ are shortened in the middle, and less important columns are left out and named o
 | `wide` | the same with every column |
 | `json`, `yaml` | documents with a published schema, linked from each command. JSON is UTF-8 whatever the locale |
 | `csv` | every column of every item, in UTF-8: bytes, milliseconds and plain numbers, nothing for unknown values. \
-A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-` or `@`) has an apostrophe in front |
+A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-` or `@`) has an apostrophe in front. \
+A file or a pipe gets line breaks and other control characters as they are, and only a terminal gets escapes |
 | `name` | names only, one a line |
 
 Times are ISO 8601 in UTC. `--watch`, where a command has this option, repeats the listing in the same format; JSON then

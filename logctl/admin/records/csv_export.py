@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from logctl.admin.listings.units import iso_time
 from logctl.admin.records import text
-from logctl.common.files.spreadsheets import marked
+from logctl.common.files.spreadsheets import csv_row
 from logctl.wire.records import Record
 
 TITLES: Final = ("topic", "partition", "offset", "timestamp", "key", "value", "headers")
@@ -46,11 +46,10 @@ def as_csv(null: bytes, forms: text.Forms) -> text.Writer:
             exact["null"] = null_text
         if getattr(record, "is_masked", False):
             exact["masked"] = True
-        numbers = str(partition), str(record.offset), iso_time(record.timestamp)
-        counts = (str(record.delivery_count),) if isinstance(record, text.CountedRecord) else ()
-        last = json.dumps(exact, separators=(",", ":")) if exact else ""
-        cells = (marked(topic), *numbers, marked(key), marked(value), marked(headers), *counts, last)
-        return ",".join(map(_quoted, cells)).encode("utf-8", "backslashreplace") + b"\n"
+        counts = (record.delivery_count,) if isinstance(record, text.CountedRecord) else ()
+        last = json.dumps(exact, separators=(",", ":")) if exact else None
+        place = topic or None, partition, record.offset, iso_time(record.timestamp)
+        return csv_row((*place, key or None, value or None, headers or None, *counts, last)).encode()
 
     return line
 
@@ -103,9 +102,3 @@ def split_headers(cell: str) -> list[dict[str, Any]]:
         else:
             found[-1][1].append(piece)
     return [{"key": name, "value": ",".join(pieces)} for name, pieces in found]
-
-
-def _quoted(cell: str) -> str:
-    if any(sign in cell for sign in ',"\n\r'):
-        return '"' + cell.replace('"', '""') + '"'
-    return cell

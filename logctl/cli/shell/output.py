@@ -77,7 +77,7 @@ def lay_out(view: View, layout: Layout) -> None:
     if view.empty and not (view.items or view.errors or view.lines) and layout == Layout() and sys.stdout.isatty():
         note(view.empty)
     elif nested is None or layout.form not in (Format.TABLE, Format.WIDE) or _names_item_column(view, layout):
-        (write_data if layout.form is Format.CSV else write)(laid_out(view, layout, left_out))
+        (write_csv if layout.form is Format.CSV else write)(laid_out(view, layout, left_out))
     else:
         _write_blocks(view, nested, layout, left_out)
     # The footnotes of a chart qualify its figures, so an export of the points has them too.
@@ -261,21 +261,15 @@ def as_yaml(document: object) -> str:
 
 
 def as_csv(columns: Sequence[Column], items: Iterable[Mapping[str, Any]], headers: bool) -> str:
-    """Format the items as CSV, marking the texts that a spreadsheet would take for formulas."""
-    import csv
-    import io
+    """Format the items as CSV, for `write_csv`."""
+    from logctl.common.files.spreadsheets import csv_row
 
-    from logctl.common.files.spreadsheets import marked
-
-    out = io.StringIO()
-    writer = csv.writer(out, lineterminator="\n")
-    if headers:
-        writer.writerow([column.title.lower().replace("-", "_") for column in columns])
+    titles = [column.title.lower().replace("-", "_") for column in columns]
     read = [column.value or column.cell for column in columns]
-    for item in items:
-        values = [value(item) for value in read]
-        writer.writerow([marked(neutral(value)) if isinstance(value, str) else value for value in values])
-    return out.getvalue()
+    rows = ([value(item) for value in read] for item in items)
+    empty = "" if len(columns) == 1 else None  # readers skip an empty line
+    lines = (csv_row([empty if cell in ("", None) else cell for cell in row]) for row in rows)
+    return (csv_row(titles) if headers else "") + "".join(lines)
 
 
 def as_table(columns: Sequence[Column], items: Iterable[Mapping[str, Any]]) -> str:
@@ -323,6 +317,11 @@ def write_data(text: str) -> None:
     else:
         sys.stdout.flush()
         write_bytes(text.encode())
+
+
+def write_csv(text: str) -> None:
+    """Write CSV to stdout. Control characters are escaped only on a terminal."""
+    write_data(neutral_text(text) if sys.stdout.isatty() else text)
 
 
 def write_document(document: object, form: Format) -> None:

@@ -75,7 +75,7 @@ def _print(view: View, layout: Layout) -> None:
     if layout.form is Format.JSON:
         output.write_data(output.as_json_line(output.selected(view, layout).document()))
     elif layout.form is Format.CSV:
-        output.write_data(output.laid_out(view, layout))
+        output.write_csv(output.laid_out(view, layout))
     else:
         begin = {Format.YAML: "---\n", Format.NAME: ""}.get(layout.form, f"{_now()}\n")
         output.write(begin + output.laid_out(view, layout))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from json.encoder import encode_basestring
 from math import isfinite
@@ -13,7 +12,7 @@ from logctl.admin.listings.text import neutral, neutral_json
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Layout
 from logctl.common.errors import LogctlError, UsageError
-from logctl.common.files.spreadsheets import marked
+from logctl.common.files.spreadsheets import csv_row
 from logctl.services.sql.admin.result_values import (
     document_value,
     is_number_type,
@@ -39,8 +38,6 @@ _JSON_WRITERS: Final[dict[type, Callable[[Any], str]]] = {
     int: str,
     type(None): lambda value: "null",
 }
-_PLAIN_CSV_TEXT: Final = re.compile(r"""[^'=+\-@",][^",]*""")
-"""Printable ASCII text of this form needs neither quotes nor an apostrophe."""
 
 
 class ResultWriter:
@@ -145,24 +142,11 @@ def _represent_number(dumper: Any, digits: _YamlNumber) -> Any:
 
 
 class CsvResultWriter(ResultWriter):
-    """NULL is an empty cell, and an empty text is `""`. Python's csv module writes both alike."""
+    """NULL is an empty cell, and an empty text is `""`."""
 
     def _write(self, rows: Rows) -> None:
         titles = [self._names] if self._layout.headers and not self._has_begun else []
-        output.write_data("".join([",".join(map(_csv_cell, row)) + "\n" for row in (*titles, *rows)]))
-
-
-def _csv_cell(value: Any) -> str:
-    if type(value) is str and value.isascii() and value.isprintable() and _PLAIN_CSV_TEXT.fullmatch(value):
-        return value
-    if type(value) is int:
-        return str(value)
-    if value is None:
-        return ""
-    text = neutral(value_text(value))
-    if isinstance(value, str | bytes):
-        text = marked(text)
-    return '"' + text.replace('"', '""') + '"' if not text or "," in text or '"' in text else text
+        output.write_csv("".join([csv_row(row, value_text) for row in (*titles, *rows)]))
 
 
 class NameResultWriter(ResultWriter):

@@ -6,8 +6,10 @@ import csv
 import io
 import re
 import socket
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from operator import itemgetter
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -20,6 +22,8 @@ from support.fixtures.cli import environment
 from support.ports import free_port
 from support.shared.cli_hostile_names import FORMS, NAMES, hostile
 
+from logctl.admin.listings.columns import Column
+from logctl.cli.shell import output
 from logctl.wire import errors
 from logctl.wire.messages.list_groups import ListedGroup, ListGroupsResponse
 from logctl.wire.messages.metadata import MetadataResponse, MetadataResponseTopic
@@ -30,10 +34,10 @@ TRICKS = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]")
 
 
 def logctl(bootstrap: str | None, *arguments: str, stdin: bytes = b"", code: int = 0) -> CommandResult:
-    """The command in this process; neither of its outputs ever holds what a terminal would act on."""
+    """The command in this process; only CSV in a file may hold what a terminal would act on."""
     done = run_command(*arguments, stdin=stdin, env=environment(bootstrap))
     assert done.code == code, f"logctl {arguments!r} ended with {done.code}:\n{done.out}{done.err}"
-    assert not TRICKS.search(done.out), done.out
+    assert "csv" in arguments or not TRICKS.search(done.out), done.out
     assert not TRICKS.search(done.err), done.err
     return done
 
@@ -59,9 +63,16 @@ def test_names_are_escaped_on_a_terminal_and_complete_in_data(hostile: ScriptedC
     assert yaml.safe_load(done["yaml"].out)[noun] == items
     titles, *rows = csv.reader(io.StringIO(done["csv"].out))
     assert len(rows) == len(items)
+    assert all(any(name in cell for row in rows for cell in row) for name in NAMES)
     assert {len(row) for row in rows} == {len(titles)}
     assert len(done["name"].out.splitlines()) == len(items)
     assert len(done["table"].out.splitlines()) == len(items) + 1
+
+
+def test_csv_is_escaped_on_a_terminal(capsys, monkeypatch) -> None:
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    output.write_csv(output.as_csv([Column("NAME", itemgetter("name"))], [{"name": name} for name in NAMES], True))
+    assert set(TRICKS.findall(capsys.readouterr().out)) == {"\t"}
 
 
 @pytest.mark.parametrize("words", [("quota", "list"), ("quota", "describe"), ("acl", "export"), ("quota", "export")])
