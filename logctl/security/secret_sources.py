@@ -113,10 +113,7 @@ def from_file(path: str, purpose: str, *, private: bool = True) -> str:
             data = read_stream(file, f"the secret's file {path}", SETTINGS_MAX_BYTES)
     except OSError as error:
         raise UsageError(f"{purpose}: {path} cannot be read: {(error.strerror or str(error)).lower()}") from None
-    try:
-        return decoded(data, path).rstrip("\n")
-    except UsageError:  # which names a byte of the secret
-        raise UsageError(f"{purpose}: {path} is not valid UTF-8", f"save {path} as UTF-8") from None
+    return decoded(data, f"{purpose}: {path}").rstrip("\n")
 
 
 def password_in(path: str, purpose: str) -> Secret:

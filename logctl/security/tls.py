@@ -21,7 +21,7 @@ from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
-from logctl.common.files.text import decoded, encoding_of
+from logctl.common.files.text import refuse_utf_16
 from logctl.common.system.certificates import trust_system_authorities
 from logctl.common.system.private_folders import open_private
 from logctl.security import cipher_suites, jks
@@ -245,8 +245,7 @@ def _content(store: Store) -> bytes:
         data = read_file(os.path.expanduser(store.path), KEYS_MAX_BYTES)
     except OSError as error:
         raise UsageError(f"{_where(store)} cannot be read: {(error.strerror or str(error)).lower()}") from None
-    if encoding_of(data)[1] != "utf-8":  # of a certificate that a shell of Windows wrote into a file
-        data = decoded(data, _where(store)).encode()
+    refuse_utf_16(data, _where(store))
     if data.startswith(_JCEKS):
         path = store.path
         raise UsageError(

@@ -15,9 +15,11 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any
+from typing import IO, Any
 
 import jsonschema
+
+_PIPE_BYTES = 4096
 
 
 @dataclass(frozen=True)
@@ -52,13 +54,24 @@ def run_command(*arguments: str, stdin: bytes = b"", env: Mapping[str, str] | No
     return CommandResult(code, out.getvalue(), err.getvalue().decode())
 
 
+def _input(data: bytes) -> IO[bytes]:
+    """Return the data as a pipe whose writer has ended, or as a regular file if no pipe holds that much."""
+    if len(data) <= _PIPE_BYTES:
+        reader, writer = os.pipe()
+        os.write(writer, data)
+        os.close(writer)
+        return open(reader, "rb")
+    file = tempfile.TemporaryFile()  # noqa: SIM115 - the caller closes it
+    file.write(data)
+    file.seek(0)
+    return file
+
+
 @contextmanager
 def _surroundings(stdin: bytes, out: io.BytesIO, err: io.BytesIO, env: Mapping[str, str]) -> Iterator[None]:
     streams, environment = (sys.stdin, sys.stdout, sys.stderr), dict(os.environ)
     handlers = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
-    with io.TextIOWrapper(tempfile.TemporaryFile(), encoding="utf-8") as given:
-        given.buffer.write(stdin)
-        given.buffer.seek(0)
+    with io.TextIOWrapper(_input(stdin), encoding="utf-8") as given:
         _replace_environment(env)
         sys.stdin = given
         sys.stdout = io.TextIOWrapper(_Kept(out), encoding="utf-8")

@@ -176,7 +176,7 @@ def elect(
     from logctl.admin.partitions.elections import Elect, ElectionType, read_places
     from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.matching import for_topic_partitions
-    from logctl.common.files.text import read_text, source_name
+    from logctl.common.files.text import read_document_text, source_name
 
     if preferred == unclean:
         raise UsageError("choose one election type: --preferred or --unclean")
@@ -186,7 +186,7 @@ def elect(
         )
     kind = ElectionType.PREFERRED if preferred else ElectionType.UNCLEAN
     if path_to_json_file is not None:
-        text = read_text(path_to_json_file, "--path-to-json-file")
+        text = read_document_text(path_to_json_file, "--path-to-json-file")
         return Elect(kind, read_places(text, source_name(path_to_json_file)))
     return for_topic_partitions(
         partitions,

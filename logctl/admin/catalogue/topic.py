@@ -464,7 +464,7 @@ def trim(
     from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
     from logctl.admin.topics.matching import for_topic_partitions
-    from logctl.common.files.text import read_text, source_name
+    from logctl.common.files.text import read_document_text, source_name
 
     if (before_offset is not None, before is not None, to_latest, offset_json_file is not None).count(True) != 1:
         raise UsageError(
@@ -474,7 +474,7 @@ def trim(
     if offset_json_file is not None:
         if topics or matching:
             raise UsageError("--offset-json-file cannot be combined with topic names or --matching")
-        text = read_text(offset_json_file, "--offset-json-file")
+        text = read_document_text(offset_json_file, "--offset-json-file")
         return TrimAsListed(read_cuts(text, source_name(offset_json_file)))
     cut = cut_of(before_offset, before)
     return for_topic_partitions(topics, matching, lambda words: TrimBefore(parse_places(words), cut), is_strict=True)

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from logctl.client.names import near_names
 from logctl.common.errors import UsageError
-from logctl.common.files.text import read_text, source_name
+from logctl.common.files.text import read_document_text, source_name
 from logctl.common.files.yaml_text import YamlNode, compose
 
 
@@ -130,7 +130,7 @@ class Value:
 
 def read_documents(path: str) -> list[Value]:
     """Read the documents of a file; '-' reads stdin. Raises UsageError."""
-    return documents_in(read_text(path), source_name(path))
+    return documents_in(read_document_text(path), source_name(path))
 
 
 def documents_in(text: str, file: str) -> list[Value]:

@@ -170,9 +170,9 @@ def load() -> Contexts:
         return Contexts()
     except OSError as error:
         raise UsageError(f"contexts file {place} cannot be read: {(error.strerror or str(error)).lower()}") from None
-    from logctl.common.files.text import decoded
+    from logctl.common.files.text import decoded_document
 
-    contexts = _parsed(decoded(data, str(place)), place)
+    contexts = _parsed(decoded_document(data, str(place)), place)
     _refuse_shared(contexts, place, mode_for_others(status))
     return contexts
 
@@ -226,11 +226,11 @@ def _save(before: Contexts, after: Contexts, place: Path) -> None:
     """Write the differences into the file's text. Raises UsageError if other entries would change too."""
     import yaml
 
-    from logctl.common.files.text import decoded
+    from logctl.common.files.text import decoded_document
     from logctl.common.files.yaml_edits import with_changes
 
     data = place.read_bytes() if place.exists() else b""
-    text = decoded(data, str(place)).removeprefix(_OLD_HEADER)
+    text = decoded_document(data, str(place)).removeprefix(_OLD_HEADER)
     # As plain lists and dictionaries, and by the same rules as a file that is read.
     old, new = (yaml.safe_load(yaml.safe_dump(_document(state), sort_keys=False)) for state in (before, after))
     try:

@@ -14,14 +14,14 @@ from logctl.admin.moves.balance.waves import Wave
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.partitions.partition_files import Entry, read_partition_file
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.files.text import read_text, reason, source_name
+from logctl.common.files.text import read_document_text, reason, source_name
 
 _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2]}]}'
 
 
 def read_reassignment(path: str) -> tuple[TargetReplicas, ...]:
     """Raises UsageError."""
-    return read_targets(read_text(path), source_name(path))
+    return read_targets(read_document_text(path), source_name(path))
 
 
 def read_targets(text: str, path: str) -> tuple[TargetReplicas, ...]:

@@ -13,7 +13,7 @@ from logctl.admin.listings.wording import first_paragraph
 from logctl.admin.playbooks.listings import ListedPlaybook
 from logctl.admin.playbooks.places import ENDINGS, PlaybookFile, files
 from logctl.common.errors import LogctlError, UsageError
-from logctl.common.files.text import read_text
+from logctl.common.files.text import read_document_text
 
 if TYPE_CHECKING:
     from logctl.admin.playbooks.model import Playbook
@@ -54,7 +54,7 @@ def every_playbook() -> tuple[list[ListedPlaybook], dict[str, LogctlError]]:
 
 def _listed(file: PlaybookFile) -> ListedPlaybook:
     """The name is the file's, because commands look a playbook up by the name of its file."""
-    fields = root(read_text(str(file.path)), str(file.path)).table()
+    fields = root(read_document_text(str(file.path)), str(file.path)).table()
     parameters = fields["parameters"].table() if "parameters" in fields else {}
     optional = [name for name, parameter in parameters.items() if "default" in parameter.table()]
     return {

@@ -13,7 +13,7 @@ from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.runs import PlaybookRecord
 from logctl.admin.playbooks.variables import keyed_items
 from logctl.common.errors import UsageError
-from logctl.common.files.text import read_text
+from logctl.common.files.text import read_document_text
 
 
 def recorded_playbook(record: PlaybookRecord) -> Playbook:
@@ -25,7 +25,7 @@ def is_edited(record: PlaybookRecord) -> bool:
     """Return whether the run's file is still there, with another text than the run has."""
     is_ready_made = Path(record.path).parent == ready_made_folder()  # an upgrade is no edit
     try:
-        return not (record.is_foreign or is_ready_made) and read_text(record.path) != record.text
+        return not (record.is_foreign or is_ready_made) and read_document_text(record.path) != record.text
     except UsageError:
         return False
 
@@ -38,7 +38,7 @@ def reloaded_playbook(record: PlaybookRecord) -> Playbook:
             f"playbook run {record.run_id} can use an edited file only on the machine where the run began",
             "give the unedited file with --playbook, or roll the run back and start a new run",
         )
-    playbook = read_playbook(read_text(record.path), record.path)
+    playbook = read_playbook(read_document_text(record.path), record.path)
     for key in _altered_steps(record, recorded_playbook(record).steps, playbook.steps, ""):
         raise UsageError(
             f"playbook run {record.run_id} cannot continue with {record.path}: step {key} has already started, and "

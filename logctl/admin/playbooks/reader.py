@@ -69,7 +69,7 @@ from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.plugins import declaration
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SCRIPT_MAX_BYTES
-from logctl.common.files.text import read_text
+from logctl.common.files.text import read_document_text
 from logctl.common.patterns import refuse_regexes
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
@@ -119,12 +119,12 @@ def read_playbook(text: str, source: str, *, checks_fields: bool = True) -> Play
 
 def source_lines(path: str) -> list[str]:
     """The lines of a playbook's file. Raises UsageError."""
-    return read_text(path, max_bytes=SCRIPT_MAX_BYTES).splitlines()
+    return read_document_text(path, max_bytes=SCRIPT_MAX_BYTES).splitlines()
 
 
 def read_file(path: Path) -> Playbook:
     """Raises UsageError for a file that cannot be read, and InvalidPlaybook."""
-    return read_playbook(read_text(str(path)), str(path))
+    return read_playbook(read_document_text(str(path)), str(path))
 
 
 class _Reader:

@@ -2,44 +2,55 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from json.encoder import encode_basestring
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.wording import counted
 from logctl.admin.records import text
 from logctl.admin.records.csv_export import COUNT_TITLE, EXACT_TITLE, TITLES, headers_cell, split_headers
+from logctl.admin.records.csv_header import HeaderOptions, repeats_header
+from logctl.admin.records.csv_numbers import Numbers
 from logctl.common.errors import UsageError
 from logctl.common.files import exact_json
 from logctl.common.files.csv_rows import Row
+from logctl.common.files.lines import ENCODING_HINT
 from logctl.common.files.spreadsheets import unmarked
+from logctl.common.files.text import ZERO_BYTE
 from logctl.wire.records import NewRecord
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _ROUNDED: Final = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]{2}")
 _TOTALS: Final = frozenset(("total", "totals", "grand total", "subtotal", "sum"))
-_HEADER_HINT: Final = "the first row must name the columns: remove titles and notes above that row"
+_HEADER_HINT: Final = "if another line names the columns, give --header-row LINE; if none does, give --column-names"
 
 
 class CsvOptions(NamedTuple):
     """`json_columns`: the columns whose cells are JSON. `null`: the text of a cell that stands for null. `encoded`: the
-    parts that a schema will encode. `as_new`: an export's invalid partitions and timestamps are left out."""
+    parts that a schema will encode. `as_new`: an export's invalid partitions and timestamps are left out.
+    `decimal`: the decimal separator, or '' if the numbers are to show it."""
 
     key_column: str | None = None
     json_columns: tuple[str, ...] = ()
     null: str | None = None
     encoded: Collection[str] = ()
     as_new: bool = False
+    header: HeaderOptions = HeaderOptions()
+    decimal: str = ""
 
 
 class Table:
     """Reads each row as a JSON object of its cells. Raises UsageError that names the line."""
 
-    def __init__(self, header: Row, options: CsvOptions, warn: Callable[[str], None]) -> None:
-        self._header, self._options, self._warn = header, options, warn
+    def __init__(self, header: Row, options: CsvOptions, numbers: Numbers, warn: Callable[[str], None]) -> None:
+        self._header, self._options, self._numbers, self._warn = header, options, numbers, warn
+        self._origin = f"the header row in line {header.line}" if header.line else "--column-names"
+        self._json: list[str] = []
         self._names = [cell.strip() for cell in header.cells]
         while self._names and not self._names[-1]:
             self._names.pop()
@@ -47,7 +58,7 @@ class Table:
         self._unnamed = [index for index, name in enumerate(self._names) if not name]
         self._warned: set[str] = set()
         if any("\0" in name for name in self._names):
-            raise UsageError(f"line {header.line}: this is not a text file: it contains a zero byte")
+            raise UsageError(f"line {header.line}: {ZERO_BYTE}", ENCODING_HINT)
         if twice := [name for name, count in Counter(self._names).items() if name and count > 1]:
             raise UsageError(f"line {header.line}: two columns have the name {twice[0]!r}", _HEADER_HINT)
         self._prepare()
@@ -56,16 +67,17 @@ class Table:
         options = self._options
         self._key = None if options.key_column is None else self._column(options.key_column, "--key-column")
         self._json = [self._column(name, "--json-column") for name in options.json_columns]
+        self._template = (
+            "{" + ",".join(f"{encode_basestring(name).replace('%', '%%')}:%s" for name in self._columns) + "}"
+        )
         if self._key is None and "key" in options.encoded:
             raise UsageError("a schema for keys was requested, but the rows have no keys", "give --key-column")
-        if numbers := [name for name in self._columns if re.fullmatch(r"-?[0-9.,]+", name)]:
-            self._warn(f"line {self._header.line} is read as the header row, but has the number {numbers[0]}")
 
     def _column(self, name: str, option: str) -> str:
         alike = [column for column in self._columns if column.casefold() == name.strip().casefold()]
         if name not in self._columns and len(alike) != 1:
             raise UsageError(
-                f"line {self._header.line}: the header row has no column {name!r} for {option}",
+                f"{self._origin} has no column {name!r} for {option}",
                 f"the columns are {self._listed()}; {_HEADER_HINT}",
             )
         return name if name in self._columns else alike[0]
@@ -81,17 +93,25 @@ class Table:
         others = f", except in {', '.join(map(repr, self._json))}" if self._json else " (see --json-column)"
         return f"each value is a JSON object of {self._listed()}; {key}; cells are strings{others}"
 
+    def settle_numbers(self, rows: Iterable[Row]) -> None:
+        """Read the rows until a number in a JSON column shows the decimal separator."""
+        indexes = [self._columns[name] for name in self._json]
+        for line, cells in rows if indexes else ():
+            for index in indexes if len(cells) >= len(self._names) else ():
+                self._numbers.learn(cells[index].strip(), line)
+            if self._numbers.decimal:
+                return
+
     def parse(self, row: Row) -> text.Parsed | None:
         """Return the record of a row, or None for a repeated header row, as in joined files."""
         line, cells = row
         width = len(self._names)
-        if cells[0].removeprefix("\ufeff") == self._header.cells[0] and cells[1:] == self._header.cells[1:]:
+        if repeats_header(row, self._header):
             self._warn_once("header", f"line {line} repeats the header row; such rows are left out")
             return None
         if len(cells) < width or "".join(cells[width:]).strip():
             raise UsageError(
-                f"line {line} has {counted(len(cells), 'cell')}, but the header row in line {self._header.line} has "
-                f"{width}",
+                f"line {line} has {counted(len(cells), 'cell')}, but {self._origin} has {width}",
                 f"give each row a cell for each column, and quote cells that contain the separator; {_HEADER_HINT}",
             )
         if filled := [index for index in self._unnamed if cells[index].strip()]:
@@ -111,29 +131,47 @@ class Table:
             self._warn(sentence)
 
     def _record(self, cells: dict[str, str], line: int) -> text.Parsed:
-        if guarded := next((cell for cell in cells.values() if cell != unmarked(cell)), None):
+        has_apostrophe = "'" in "".join(cells.values())
+        if has_apostrophe and (guarded := next((cell for cell in cells.values() if cell != unmarked(cell)), None)):
             self._warn_once(
                 "guarded",
                 f"line {line}: the apostrophe of {guarded[:40]!r} only keeps a spreadsheet from reading a formula; "
                 "such apostrophes are left out",
             )
             cells = {name: unmarked(cell) for name, cell in cells.items()}
-        fields: dict[str, Any] = {name: None if cell == self._options.null else cell for name, cell in cells.items()}
+        null = self._options.null
+        fields = {name: "null" if cell == null else encode_basestring(cell) for name, cell in cells.items()}
         for name in self._json:
-            cell = cells[name].strip()
-            cell = cell.lower() if cell in ("TRUE", "FALSE") else cell
-            hint = "write numbers as 1234.5, without leading zeros, or leave the column out of --json-column"
-            is_null = not cell or cells[name] == self._options.null
-            fields[name] = None if is_null else text.document_of(cell, f"line {line}: the cell of {name!r}", hint)
+            fields[name] = self._json_cell(cells[name], line, name)
         if (first := next(iter(cells.values()))).strip(" :").lower() in _TOTALS:
+            if not all(cell.strip() for cell in cells.values()):
+                hint = "remove totals from the file; if this row is data, fill its empty cells"
+                raise UsageError(f"line {line} is a row of totals: it begins with {first!r}, and has empty cells", hint)
             self._warn_once("total", f"line {line} begins with {first!r}, and becomes a record like the other rows")
-        key = None if self._key is None else fields[self._key]
-        if self._key is not None and key in (None, ""):
-            key = None
+        key = None if self._key is None else self._key_of(fields[self._key], line)
+        value = self._template % tuple(fields.values())
+        return text.Parsed(NewRecord(key, value.encode("utf-8", "backslashreplace")))
+
+    def _key_of(self, field: str, line: int) -> bytes | None:
+        """Return the key for the JSON of the key column. A string loses its quotes, unless a schema encodes it."""
+        if field in ("null", '""'):
             self._warn_once("key", f"line {line} has no {self._key!r}; such rows become records without a key")
-        if key is not None:
-            key = key.encode() if isinstance(key, str) and "key" not in self._options.encoded else text.json_of(key)
-        return text.Parsed(NewRecord(key, text.json_of(fields)))
+            return None
+        is_plain = field.startswith('"') and "key" not in self._options.encoded
+        return (json.loads(field) if is_plain else field).encode("utf-8", "backslashreplace")
+
+    def _json_cell(self, cell: str, line: int, name: str) -> str:
+        """Return the cell of a JSON column as compact JSON."""
+        if cell == self._options.null or not (cell := cell.strip()):
+            return "null"
+        if number := self._numbers.as_json(cell, line, name):
+            return number
+        hint = (
+            "write numbers without units or leading zeros, name the text for no value with --null-value, or leave the "
+            "column out of --json-column"
+        )
+        cell = cell.lower() if cell in ("TRUE", "FALSE") else cell
+        return exact_json.compact(text.document_of(cell, f"line {line}: {cell[:40]!r} in the column {name!r}", hint))
 
 
 class Export(Table):
@@ -150,7 +188,7 @@ class Export(Table):
         }
         if option := next(filter(given.get, given), None):
             raise UsageError(
-                f"line {self._header.line}: {option} does not apply to this export of `record consume -o csv`",
+                f"line {self._header.line or 1}: {option} does not apply to this export of `record consume -o csv`",
                 f"leave out {option}: each row is a whole record",
             )
         if others := [name for name in self._columns if name not in (*TITLES, COUNT_TITLE, EXACT_TITLE)]:
@@ -184,7 +222,7 @@ class Export(Table):
                 text.parse_document(item, part, line)
         for name, read in (("partition", _partition), ("timestamp", _timestamp)):
             try:
-                item[name] = read(cells.get(name, "").strip(), line)
+                item[name] = read(unmarked(cells.get(name, "").strip()), line)
             except UsageError:
                 if not self._options.as_new:
                     raise
@@ -203,11 +241,11 @@ class Export(Table):
                 holder[name] = None
 
 
-def reader_of(header: Row, options: CsvOptions, warn: Callable[[str], None]) -> Table:
+def reader_of(header: Row, options: CsvOptions, numbers: Numbers, warn: Callable[[str], None]) -> Table:
     """Return the reader for the rows below a header row. Raises UsageError."""
     names = {cell.strip().lower() for cell in header.cells}
     is_export = names >= {*TITLES} or names >= {"key", "value", EXACT_TITLE}
-    return (Export if is_export else Table)(header, options, warn)
+    return (Export if is_export else Table)(header, options, numbers, warn)
 
 
 def _exact_fields(cell: str, shown: dict[str, str], line: int) -> dict[str, Any]:

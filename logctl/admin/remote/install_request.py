@@ -52,9 +52,7 @@ from logctl.admin.remote.running_settings import read_running_settings
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError
-from logctl.common.files.properties import parse_settings
-from logctl.common.files.sizes import SETTINGS_MAX_BYTES
-from logctl.common.files.text import read_text
+from logctl.common.files import properties
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.shorthands import with_synonyms
 from logctl.common.system import shell_words
@@ -119,8 +117,7 @@ class InstallRequest(NamedTuple):
         return operation
 
     def _given(self) -> dict[str, str]:
-        text = read_text(self.config, "--config", max_bytes=SETTINGS_MAX_BYTES) if self.config else ""
-        settings = {pair.name: pair.value for pair in parse_settings(text, self.config or "")}
+        settings = {pair.name: pair.value for pair in properties.read(self.config, "--config")} if self.config else {}
         for name, value in settings.items():
             refuse_secret(name, value)
         if both := sorted(settings.keys() & with_synonyms(self.unset)):

@@ -29,7 +29,7 @@ from logctl.client.deadline import wait_until
 from logctl.client.description import description_of
 from logctl.client.routing import refusal
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, StalePlan, UsageError
-from logctl.common.files.text import read_text, source_name
+from logctl.common.files.text import read_document_text, source_name
 from logctl.wire import errors
 
 _RESOURCE: Final = Resource("rules", RULES_TOPIC)
@@ -47,7 +47,7 @@ def rules_plan(session: Session, path: str | None) -> Plan:
     UsageError for an invalid file, and another LogctlError if the present rules cannot be read."""
     text, warnings = None, []
     if path is not None:
-        text = read_text(path)
+        text = read_document_text(path)
         warnings = _service_warnings(parsed_rules(text, source_name(path), checks_types=True))
     has_topic = _has_topic(session)
     present = published_text(session.cluster) if has_topic else None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -21,7 +22,6 @@ from logctl.admin.quotas.quotas import Quota
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
 from logctl.admin.state.strimzi_users import USERS_OPTION, KafkaUser, KafkaUsers, declared_access, user_key
 from logctl.common.errors import UsageError
-from logctl.common.files.text import encoding_of
 
 STRIMZI: Final = "strimzi"
 TOPICCTL: Final = "topicctl"
@@ -220,8 +220,7 @@ def file_matches(file: str, pattern: str) -> bool:
         data = Path(file).read_bytes()
     except OSError:
         return False
-    mark, encoding = encoding_of(data)
-    return bool(re.search(pattern, data[len(mark) :].decode(encoding, "replace")))
+    return bool(re.search(pattern, data.decode(json.detect_encoding(data), "replace")))
 
 
 def _pairs(fields: Mapping[str, Value], name: str) -> dict[str, Value]:

@@ -113,6 +113,7 @@ def _produce(session: Session, topic: str, options: ProduceOptions, reader: Cons
     from logctl.cli.record import input as intake
     from logctl.cli.shell.confirm import check_allowed
     from logctl.client.producing.producer import Producer
+    from logctl.common.files.lines import without_mark
 
     check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
     options = options._replace(partitioner=partitioner_of(session.target, session.connection_settings))
@@ -121,7 +122,7 @@ def _produce(session: Session, topic: str, options: ProduceOptions, reader: Cons
     number = 0
     wrong: ScriptFailure | None = None
     with intake.Interrupts() as interrupts:
-        for lines in intake.lines(sys.stdin.fileno(), interrupts, name="stdin"):
+        for lines in intake.lines(without_mark(intake.pieces(sys.stdin.fileno(), interrupts))):
             if lines is None:
                 producer.flush()
                 continue

@@ -57,10 +57,10 @@ def run(given: GivenOptions) -> int:
 
 def text_of(path: str) -> str:
     """A file's text. Raises ScriptFailure."""
-    from logctl.common.files.text import read_text
+    from logctl.common.files.text import read_document_text
 
     try:
-        return read_text(path)
+        return read_document_text(path)
     except UsageError as error:
         if os.path.exists(path):
             raise ScriptFailure(f"Unable to read file {path}: {sentence(error)}", "java.io.IOException") from None

@@ -81,7 +81,7 @@ def _places(given: GivenOptions) -> Mapping[str, tuple[int, ...] | None] | None:
     if "topic" in given:
         return {given.text("topic") or "": (given.number("partition") or 0,)}
     from logctl.admin.partitions.elections import read_places
-    from logctl.common.files.text import read_text
+    from logctl.common.files.text import read_document_text
 
     path = given.text("path-to-json-file") or ""
-    return read_places(read_text(path), path)
+    return read_places(read_document_text(path), path)

@@ -13,7 +13,7 @@ from logctl.common.amounts import size_bytes
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.common.files import yaml_text
-from logctl.common.files.text import read_text
+from logctl.common.files.text import read_document_text
 from logctl.common.patterns import refuse_regexes
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import check_mirror_name
@@ -61,7 +61,7 @@ def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]
 
 def _read_file(path: str) -> dict[str, Any]:
     hint = f"valid fields in a mirror file: {', '.join(_FIELDS)}"
-    document = yaml_text.load(read_text(path, "the mirror's options", max_bytes=_MAX_FILE_BYTES), path)
+    document = yaml_text.load(read_document_text(path, "the mirror's options", max_bytes=_MAX_FILE_BYTES), path)
     if not isinstance(document, dict):
         raise UsageError(f"{path}: the file must be a YAML mapping, with fields such as `from: CONTEXT`", hint)
     for name, value in document.items():

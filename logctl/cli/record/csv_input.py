@@ -3,43 +3,61 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import cache
 
+from logctl.admin.records.csv_header import Sheet, open_sheet
 from logctl.admin.records.csv_loading import CsvOptions, Table, reader_of
+from logctl.admin.records.csv_numbers import Numbers
 from logctl.admin.records.text import Parsed
-from logctl.cli.record import input as intake
 from logctl.cli.shell import output
-from logctl.common.files.csv_rows import SEPARATOR_NAMES, Row, RowReader
+from logctl.common.files.csv_rows import SEPARATOR_NAMES, line_groups
 
 
 class CsvFile:
-    """Reads one file, and says how the file is read. `name`: the file in messages."""
+    """Reads one file, perhaps several times, and says once how the file is read. `name`: the file in messages. An empty
+    piece ends the file. The methods raise UsageError."""
 
     def __init__(self, name: str, options: CsvOptions) -> None:
         self._name, self._options = name, options
-        self._rows = RowReader(self._warn, intake.LINE_LIMIT_BYTES)
-        self._table: Table | None = None
-        self._has_records = False
+        self._numbers = Numbers(options.decimal)
+        self._warn = cache(lambda sentence: output.warn(f"{name}: {sentence}"))
+        self._note = cache(output.note)
+        self.may_have_open_numbers = bool(options.json_columns) and not options.decimal
 
-    @property
-    def line_count(self) -> int:
-        return self._rows.line_count
+    def settle_numbers(self, pieces: Iterable[bytes]) -> None:
+        """Read a regular file until a number shows the decimal separator."""
+        if opened := self._open(pieces, is_pipe=False):
+            sheet, table = opened
+            table.settle_numbers(sheet.rows)
+        self.may_have_open_numbers = False
 
-    def _warn(self, sentence: str) -> None:
-        output.warn(f"{self._name}: {sentence}")
+    def records(self, pieces: Iterable[bytes], *, is_pipe: bool) -> Iterator[tuple[Parsed, int]]:
+        """Yield the records with their lines."""
+        has_records = False
+        if opened := self._open(pieces, is_pipe):
+            sheet, table = opened
+            table.settle_numbers(sheet.sample)
+            self._note(self._description(sheet, table))
+            for row in sheet.rows:
+                if (parsed := table.parse(row)) is not None:
+                    has_records = True
+                    yield parsed, row.line
+        if not has_records:
+            self._warn("there are no rows below a header row; if the table has no header row, give --column-names")
 
-    def records(self, piece: bytes) -> Iterator[tuple[Parsed, int]]:
-        """Yield the records that end in a piece, with their lines; an empty piece ends the file. Raises UsageError."""
-        yield from self._parsed(self._rows.feed(piece, is_last=not piece))
-        if not piece and not self._has_records:
-            self._warn("there are no rows below a header row; the first row must name the columns")
+    def _open(self, pieces: Iterable[bytes], is_pipe: bool) -> tuple[Sheet, Table] | None:
+        options = self._options
+        columns = [*options.json_columns, *filter(None, [options.key_column])]
+        sheet = open_sheet(line_groups(pieces), options.header, columns, is_pipe)
+        return sheet and (sheet, reader_of(sheet.header, options, self._numbers, self._warn))
 
-    def _parsed(self, rows: Iterable[Row]) -> Iterator[tuple[Parsed, int]]:
-        for row in rows:
-            if self._table is None:
-                self._table = reader_of(row, self._options, self._warn)
-                sign = self._rows.separator
-                layout = f"separated by {SEPARATOR_NAMES.get(sign, repr(sign))}" if sign else "with one column"
-                output.note(f"{self._name} is read as CSV {layout}: {self._table.description}")
-            elif (parsed := self._table.parse(row)) is not None:
-                self._has_records = True
-                yield parsed, row.line
+    def _description(self, sheet: Sheet, table: Table) -> str:
+        sign, line = sheet.separator, sheet.header.line
+        is_wide = len(sheet.header.cells) > 1
+        layout = f"separated by {SEPARATOR_NAMES.get(sign, repr(sign))}" if is_wide else "with one column"
+        if line > 1:
+            layout += f", with the header row in line {line}"
+        sentence = f"{self._name} is read as CSV {layout}: {table.description}"
+        if sheet.is_presumed:
+            return f"{sentence}; if line {line} is data instead of the header row, give --column-names"
+        return sentence

@@ -13,17 +13,13 @@ import stat
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Final
 
-from logctl.cli.shell.output import warn
 from logctl.cli.shell.signals import SIGNAL_CHECK_S
 from logctl.common.errors import UsageError
-from logctl.common.files.lines import Documents, Payloads
-from logctl.common.files.sizes import RECORD_MAX_BYTES, check_size
+from logctl.common.files.lines import with_line_feeds
+from logctl.common.files.sizes import LINE_MAX_BYTES, RECORD_MAX_BYTES, check_size
 from logctl.common.system.signals import TERMINATION_SIGNALS, end_by_signal
 from logctl.common.system.timed_input import TimedRead, timed_reader
-
-LINE_LIMIT_BYTES: Final = 64 << 20
 
 
 class Interrupts:
@@ -89,6 +85,12 @@ class Meter:
         if None not in sizes:
             self.total_bytes = sum(size for size in sizes if size is not None)
 
+    def counted(self, pieces: Iterable[bytes | None]) -> Iterator[bytes | None]:
+        """Yield the pieces, and add their sizes."""
+        for piece in pieces:
+            self.read_bytes += len(piece or b"")
+            yield piece
+
     @property
     def share(self) -> float | None:
         """From 0 to 1; None where it cannot be determined."""
@@ -110,51 +112,65 @@ def chunks(
         yield chunk
 
 
-def pieces(descriptor: int, interrupts: Interrupts, patience_s: Callable[[], float]) -> Iterator[bytes | None]:
+def pieces(
+    descriptor: int, interrupts: Interrupts, patience_s: Callable[[], float] = lambda: 0.0
+) -> Iterator[bytes | None]:
     """Yield as `chunks`, and then an empty piece, unless Ctrl-C cut the input off."""
     yield from chunks(descriptor, interrupts, patience_s)
     if not interrupts.pending:
         yield b""
 
 
-def lines(
-    descriptor: int,
-    interrupts: Interrupts,
-    *,
-    name: str,
-    document: bool = False,
-    patience_s: Callable[[], float] = lambda: 0.0,
-) -> Iterator[list[bytes] | None]:
-    """Whole lines of the input `name`, without their ends, in lists; None when nothing is waiting. A last line needs no
-    end, unless it was Ctrl-C that cut it off. `document`: the lines are a text to be understood, and not payloads; so
-    it is read by its byte order mark. Raises UsageError for a line beyond any record's size."""
+def lines(pieces: Iterable[bytes | None]) -> Iterator[list[bytes] | None]:
+    """Yield whole lines without their ends, in lists; None when nothing is waiting. A last line needs no end, unless it
+    was Ctrl-C that cut it off. Raises UsageError for a line beyond any record's size."""
     parts: list[bytes] = []
     size_bytes, number = 0, 1
-    cutter = (Documents if document else Payloads)(name, warn)
-    for chunk in chunks(descriptor, interrupts, patience_s):
-        if chunk is None:
+    for piece in with_line_feeds(pieces):
+        if piece is None:
             yield None
             continue
-        *whole, rest = cutter.feed(chunk).split(b"\n")
+        *whole, rest = (piece or (b"\n" if size_bytes else b"")).split(b"\n")
         if whole:
             whole[0] = b"".join([*parts, whole[0]])
-            _check_line(len(whole[0]), number, name)  # the other lines are shorter than a chunk
+            _check_line(len(whole[0]), number)  # the other lines are shorter than a piece
             parts, size_bytes, number = [], 0, number + len(whole)
             yield whole
         parts.append(rest)
         size_bytes += len(rest)
-        _check_line(size_bytes, number, name)
-    last = b"".join(parts)
-    if last and not interrupts.pending:
-        yield [last]
+        _check_line(size_bytes, number)
 
 
-def _check_line(size_bytes: int, number: int, name: str) -> None:
-    if size_bytes > LINE_LIMIT_BYTES:
+def _check_line(size_bytes: int, number: int) -> None:
+    if size_bytes > LINE_MAX_BYTES:
         raise UsageError(
-            f"line {number} of {name} is longer than {LINE_LIMIT_BYTES >> 20} MiB",
+            f"line {number} is longer than {LINE_MAX_BYTES >> 20} MiB",
             "write one record per line; `logctl record produce --raw` sends a whole file as the value of one record",
         )
+
+
+@contextmanager
+def naming(name: str) -> Iterator[None]:
+    """Put the name of a file before the line that a UsageError names."""
+    try:
+        yield
+    except UsageError as error:
+        raise error if name == "-" else UsageError(f"{name}, {error.message}", error.hint) from None
+
+
+def is_regular(name: str) -> bool:
+    """Return whether the input can be read twice: it is a regular file, perhaps redirected to stdin."""
+    return os.path.isfile(sys.stdin.fileno() if name == "-" else name)
+
+
+@contextmanager
+def rewound(descriptor: int) -> Iterator[None]:
+    """Return to the present position of a regular file afterwards."""
+    position = os.lseek(descriptor, 0, os.SEEK_CUR)
+    try:
+        yield
+    finally:
+        os.lseek(descriptor, position, os.SEEK_SET)
 
 
 @contextmanager

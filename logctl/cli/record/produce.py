@@ -6,11 +6,12 @@ What the command works with is imported when it runs: its help and its usage err
 from __future__ import annotations
 
 from enum import Enum
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
 
+from logctl.cli.record import input_options as reads
 from logctl.cli.record import schema_options as schema
 from logctl.cli.record.options import (
     Acks,
@@ -34,8 +35,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.key_placement import PartitionerChoice
     from logctl.admin.records.text import LineFormat, Parsed
-    from logctl.cli.record.csv_input import CsvFile
-    from logctl.cli.record.producing import Source
+    from logctl.cli.record.source import Source
     from logctl.client.producing.producer import ProduceOptions
     from logctl.wire.records import NewRecord
 
@@ -133,25 +133,6 @@ _FORMAT_HELP = (
 )
 KeyFormat = Annotated[InputForm | None, typer.Option("--key-format", help=_FORMAT_HELP.format("keys"))]
 ValueFormat = Annotated[InputForm | None, typer.Option("--value-format", help=_FORMAT_HELP.format("values"))]
-JsonLines = Annotated[
-    bool, typer.Option("--json", help="Read JSON records, as `record consume -o json` or `kcat -J` prints them.")
-]
-Csv = Annotated[
-    bool,
-    typer.Option("--csv", help="Read `record consume -o csv`, or any table with a header row as JSON values."),
-]
-KeyColumn = Annotated[
-    str | None, typer.Option("--key-column", metavar="NAME", help="With --csv: the table's column that is the key.")
-]
-JsonColumns = Annotated[
-    list[str] | None,
-    typer.Option(
-        "--json-column",
-        metavar="NAME",
-        help="With --csv: read this column's cells as JSON, such as numbers or true, and empty cells as null. "
-        "Other cells are strings.",
-    ),
-]
 ReaderProperties = Annotated[
     list[str] | None, typer.Option("--property", "--reader-property", metavar="NAME=VALUE", hidden=True)
 ]
@@ -181,10 +162,15 @@ def produce_command(
     idempotent: Idempotent = True,
     transactional_id: TransactionalId = None,
     transaction_timeout: TransactionTimeout = None,
-    json_lines: JsonLines = False,
-    csv: Csv = False,
-    key_column: KeyColumn = None,
-    json_columns: JsonColumns = None,
+    json_lines: reads.JsonLines = False,
+    csv: reads.Csv = False,
+    key_column: reads.KeyColumn = None,
+    json_columns: reads.JsonColumns = None,
+    header_row: reads.HeaderRow = None,
+    column_names: reads.ColumnNames = None,
+    decimal: reads.DecimalSeparator = None,
+    text_encoding: reads.Encoding = None,
+    dry_run: reads.DryRun = False,
     as_new: AsNew = False,
     raw_input: Annotated[bool, typer.Option("--raw", help="Write all of stdin, or each FILE, as one value.")] = False,
     reader: ReaderProperties = None,
@@ -207,12 +193,14 @@ def produce_command(
 ) -> int:
     """Write records: each line of the input is a value.
 
-    By default all in-sync replicas acknowledge each record, and none is duplicated. Replaces kafka-console-producer.
+    A file is checked whole before its first record is sent. By default all in-sync replicas acknowledge each record,
+    and none is duplicated. Replaces kafka-console-producer.
 
     \b
     Examples:
       printf 'k1:one\\nk2:two\\n' | logctl record produce orders --key-separator :
       logctl record produce orders orders.txt --transactional-id import-orders
+      logctl record produce orders orders.csv --csv --key-column id --dry-run
       echo '{"id": 7}' | logctl record produce orders --encode
     """
     of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message, key_file)
@@ -221,7 +209,8 @@ def produce_command(
     topic, partition, inputs = _destination_and_files(topic, named, partition, files or [])
     if not inputs and value is None:
         refuse_file_as_topic(session, topic)
-    shape = _Shape(json_lines, as_new, raw_input, reader, value, csv, key_column, json_columns)
+    table = reads.TableFlags(key_column, json_columns, header_row, column_names, decimal)
+    shape = _Shape(json_lines, as_new, raw_input, reader, value, csv, table, reads.checked_encoding(text_encoding))
     if not raw_input:
         applies = key_form is None and _has_keys(plain, shape), value_form is None
         schemas = _with_usual_schemas(session, topic, schemas, applies)
@@ -239,7 +228,7 @@ def produce_command(
     options = _options(session, acks, compression, idempotent)
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     source = _with_id_check(session, topic, _with_encoders(session, topic, source, encoding), encoding)
-    return _write(session, topic, options, source, *transaction)
+    return _write(session, topic, options, source, *transaction, dry_run)
 
 
 def _destination_and_files(
@@ -372,8 +361,8 @@ class _Shape(NamedTuple):
     reader: list[str] | None
     value: str | None
     csv: bool
-    key_column: str | None
-    json_columns: list[str] | None
+    table: reads.TableFlags
+    encoding: str | None
 
 
 def _has_keys(plain: _PlainOptions, shape: _Shape) -> bool:
@@ -391,7 +380,8 @@ def _source(
 ) -> Source:
     """Raises UsageError for options that conflict, and for a file that cannot be read."""
     from logctl.cli.record.input import check
-    from logctl.cli.record.producing import Source
+    from logctl.cli.record.source import Source
+    from logctl.cli.shell.output import warn
 
     given: dict[str, Any] = {
         "--key-separator": plain.separator, "--key": plain.key, "--header": plain.headers or None,
@@ -407,11 +397,15 @@ def _source(
         hint = "set a record key with --key, or read keys from the input with --key-separator, --json or --tombstones"
         raise UsageError("a schema for keys was requested, but the input records have no keys", hint)
     lines = _line_format(*plain[:-1])
-    # Lines without keys that a schema encodes are JSON text, and may begin with a byte order mark.
-    is_document = shape.json_lines or plain.tombstones or ("value" in encoded and plain.separator is None)
-    source = Source(files or ("-",), _parser(shape, encoded), partition, shape.raw, lines, is_document)
+    if shape.encoding is not None and (shape.raw or shape.value is not None):
+        raise UsageError(f"--encoding applies to lines and tables, but not to {'--raw' if shape.raw else '--value'}")
+    source = Source(files or ("-",), _parser(shape, encoded), partition, shape.raw, lines, cache(warn), shape.encoding)
     source = source._replace(finds_keys=True if plain.tombstones and plain.find_keys is None else plain.find_keys)
-    source = source._replace(csv=_csv_reader(shape, plain.null_value, encoded), as_new=shape.as_new)
+    if shape.csv:
+        source = source._replace(csv=shape.table.reader(plain.null_value, encoded, shape.as_new))
+    else:
+        shape.table.refuse_without_csv()
+    source = source._replace(as_new=shape.as_new)
     if shape.value is not None and files:
         raise UsageError(f"--value cannot be combined with the input file {files[0]}", "quote a value with spaces")
     check(source.files)
@@ -425,11 +419,24 @@ def _options(session: Session, acks: Acks, compression: Compression, idempotent:
 
 
 def _write(
-    session: Session, topic: str, options: ProduceOptions, source: Source, name: str | None, timeout_ms: int | None
+    session: Session,
+    topic: str,
+    options: ProduceOptions,
+    source: Source,
+    name: str | None,
+    timeout_ms: int | None,
+    dry_run: bool,
 ) -> int:
-    """`name`: the transactional id."""
+    """Check the input, and write it unless this is a dry run. `name`: the transactional id."""
+    from logctl.cli.record.input_check import check_files, show_dry_run
     from logctl.cli.record.producing import explaining_closed_topic, produce
+    from logctl.cli.shell.confirm import check_allowed
 
+    if dry_run:
+        return show_dry_run(session, topic, source)
+    check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
+    check_files(source)
+    session = session.renewed()
     with explaining_closed_topic(session.cluster, topic):
         if name is None:
             return produce(session, topic, options, source)
@@ -518,19 +525,6 @@ def _parser(shape: _Shape, encoded: Sequence[str]) -> Callable[[bytes, int], Par
 
         return console_reader(shape.reader).parse
     return None
-
-
-def _csv_reader(shape: _Shape, null: str | None, encoded: Sequence[str]) -> Callable[[str], CsvFile] | None:
-    """None without --csv. Raises UsageError for options that need --csv."""
-    if not shape.csv:
-        if shape.key_column is not None or shape.json_columns:
-            raise UsageError(f"{'--json-column' if shape.key_column is None else '--key-column'} needs --csv")
-        return None
-    from logctl.admin.records.csv_loading import CsvOptions
-    from logctl.cli.record.csv_input import CsvFile
-
-    options = CsvOptions(shape.key_column, tuple(shape.json_columns or ()), null, encoded, shape.as_new)
-    return partial(CsvFile, options=options)
 
 
 def _separator(text: str | None) -> bytes | None:

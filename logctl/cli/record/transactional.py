@@ -7,9 +7,9 @@ from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.cli.record import input as intake
-from logctl.cli.record.producing import InputStopped, Source, feed, offsets_text, progress_of
+from logctl.cli.record.producing import feed, offsets_text, progress_of
+from logctl.cli.record.source import InputStopped, Source
 from logctl.cli.shell import output
-from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.producing.producer import ProduceOptions, Producer, Tally
@@ -34,7 +34,6 @@ def produce_in_transaction(
     session: Session, topic: str, options: ProduceOptions, source: Source, name: str, timeout_ms: int | None
 ) -> int:
     """`name`: the transactional id. `timeout_ms` None: the default, or the cluster's maximum if that is lower."""
-    check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
     transaction = TransactionalProducer(
         session.cluster, name, options, lambda: int(time.time() * 1000), timeout_ms or DEFAULT_TIMEOUT_MS
     )

@@ -235,10 +235,10 @@ def _compare(session: Session, topics: list[str], options: ConsumeOptions, name:
 
 def _lines(name: str) -> Iterator[bytes]:
     from logctl.cli.record import input as intake
-    from logctl.common.files.text import source_name
+    from logctl.common.files.lines import without_mark
 
-    with intake.Interrupts() as interrupts, intake.opened(name) as descriptor:
-        for lines in intake.lines(descriptor, interrupts, name=source_name(name)):
+    with intake.Interrupts() as interrupts, intake.opened(name) as descriptor, intake.naming(name):
+        for lines in intake.lines(without_mark(intake.pieces(descriptor, interrupts))):
             yield from lines or ()
         if interrupts.pending:
             raise KeyboardInterrupt

@@ -108,9 +108,9 @@ def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
     Raises UsageError for a file that holds none or one for another cluster, and StalePlan when something is neither as
     it was when it was planned nor as the plan wants it.
     """
-    from logctl.common.files.text import read_text, source_name
+    from logctl.common.files.text import read_document_text, source_name
 
-    plan = read_plan(read_text(path, "--plan", max_bytes=OUTPUT_MAX_BYTES), source_name(path))
+    plan = read_plan(read_document_text(path, "--plan", max_bytes=OUTPUT_MAX_BYTES), source_name(path))
     refuse_other_plan(plan, flags.command, path)
     run = resume_plan(session, plan, path, Origin(flags.command))
     if not run.plan.steps and plan.steps:

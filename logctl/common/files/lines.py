@@ -1,65 +1,65 @@
-"""Lines that come in pieces, cut where java.io.BufferedReader and so kafka-console-producer cuts them: '\\n', '\\r\\n'
-and '\\r' alone each end one.
-"""
+"""Prepares input that comes in pieces for being cut into lines. An empty piece ends the input, and None is a pause."""
 
 from __future__ import annotations
 
 import codecs
-from collections.abc import Callable
+from collections.abc import Iterable, Iterator
+from typing import Final
 
 from logctl.common.errors import UsageError
-from logctl.common.files.text import encoding_of
+from logctl.common.files.text import refuse_utf_16
+
+ENCODING_HINT: Final = (
+    "save the file as UTF-8, or name its encoding with `logctl record produce --encoding`, such as windows-1252 "
+    "(Western Europe), windows-1250 (Central Europe), mac-roman or utf-16; --dry-run shows the result"
+)
+_MARK_STARTS: Final = (b"\xef", b"\xfe", b"\xff")
 
 
-class Payloads:
-    """Lines whose bytes are the user's. UTF-8's byte order mark stays in the first line, as with
-    kafka-console-producer. Text with the mark of UTF-16, as Windows PowerShell writes it, becomes UTF-8. `warn` is
-    called in both cases."""
-
-    def __init__(self, source: str, warn: Callable[[str], None]) -> None:
-        self._source = source
-        self._warn = warn
-        self._begun = False
-        self._after_return = False
-        self._decoder: codecs.IncrementalDecoder | None = None
-
-    def feed(self, piece: bytes) -> bytes:
-        """The next piece of the input with '\\n' at the end of each line. Raises UsageError for invalid UTF-16."""
-        if not self._begun:
-            self._begun = True
-            piece = self._first(piece)
-        if self._decoder is not None:
-            try:
-                piece = self._decoder.decode(piece).encode()
-            except UnicodeError:
-                raise UsageError(f"{self._source} is not valid UTF-16", "save the file as UTF-8") from None
-        if self._after_return:
-            piece = piece.removeprefix(b"\n")
-        self._after_return = piece.endswith(b"\r")
-        return piece.replace(b"\r\n", b"\n").replace(b"\r", b"\n") if b"\r" in piece else piece
-
-    def _first(self, piece: bytes) -> bytes:
-        mark, encoding = encoding_of(piece)
-        if mark and encoding == "utf-8":
-            self._warn(
-                f"{self._source} begins with a byte order mark, which is sent as part of the first record; to leave "
-                "the mark out, save the input as UTF-8 without BOM (in PowerShell 7: Set-Content -Encoding utf8NoBOM)"
-            )
-        elif mark and b"\0" in piece:
-            self._warn(f"{self._source} is text in {encoding[:6].upper()}; its lines are sent as UTF-8")
-            return self._begin_text(piece)
-        return piece
-
-    def _begin_text(self, piece: bytes) -> bytes:
-        """Choose the decoder by the first piece, and return the piece without its byte order mark."""
-        mark, encoding = encoding_of(piece)
-        if encoding != "utf-8":
-            self._decoder = codecs.getincrementaldecoder(encoding)()
-        return piece[len(mark) :]
+def recoded(pieces: Iterable[bytes | None], encoding: str) -> Iterator[bytes | None]:
+    """Yield text of this encoding in UTF-8. Raises UsageError with the line, after the text before the invalid byte."""
+    decoder, line, last = codecs.getincrementaldecoder(encoding)(), 1, ""
+    for piece in pieces:
+        if piece is None:
+            yield None
+            continue
+        state, reason = decoder.getstate(), ""
+        try:
+            text = decoder.decode(piece, final=not piece)
+        except UnicodeDecodeError as error:
+            decoder.setstate(state)
+            text, reason = decoder.decode(piece[: error.start - len(error.object)]), error.reason
+        if text:
+            line += text.count("\n") + text.count("\r") - (last + text).count("\r\n")
+            last = text[-1]
+            yield text.encode(errors="surrogatepass")
+        if reason:
+            raise UsageError(f"line {line}: the text is not valid {encoding}: {reason}", ENCODING_HINT)
+        if not piece:
+            yield b""
 
 
-class Documents(Payloads):
-    """Lines that are understood as text, whatever Unicode encoding they come in: UTF-8 without a byte order mark."""
+def without_mark(pieces: Iterable[bytes | None]) -> Iterator[bytes | None]:
+    """Yield the pieces without UTF-8's byte order mark. Raises UsageError for text in UTF-16."""
+    start, pieces = b"", iter(pieces)
+    for piece in pieces:
+        start += piece or b""
+        if piece is None:
+            yield None
+        elif not piece or len(start) >= 4 or not start.startswith(_MARK_STARTS):
+            refuse_utf_16(start, "line 1", ENCODING_HINT)
+            yield from filter(None, [start.removeprefix(codecs.BOM_UTF8)])
+            yield from pieces if piece else [b""]
 
-    def _first(self, piece: bytes) -> bytes:
-        return self._begin_text(piece)
+
+def with_line_feeds(pieces: Iterable[bytes | None]) -> Iterator[bytes | None]:
+    """Yield the pieces with '\\n' wherever kafka-console-producer ends a line: for '\\r\\n', and for '\\r' alone."""
+    is_after_return = False
+    for piece in pieces:
+        if not piece:
+            yield piece
+            continue
+        piece = piece.removeprefix(b"\n") if is_after_return else piece
+        is_after_return = piece.endswith(b"\r")
+        if piece:
+            yield piece.replace(b"\r\n", b"\n").replace(b"\r", b"\n") if b"\r" in piece else piece

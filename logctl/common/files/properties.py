@@ -5,7 +5,7 @@
     name = a\\       a line that ends in an odd number of backslashes goes on in the next, whose indentation is dropped
     \\t \\n \\u00e9    escapes, in names and in values; any other escaped character stands for itself
 
-A file that has no byte order mark and is not UTF-8 is read as ISO 8859-1, which Java prescribes for this format. Java
+A file is UTF-8. Comments may have any bytes, such as ISO 8859-1, in which Java's tools write them. Java
 keeps blanks behind a value; Apache Kafka then trims every setting, and so does `read`. On Windows, a path
 that begins with a drive and a single backslash is taken as it stands.
 
@@ -22,13 +22,14 @@ from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
-from logctl.common.files.text import read_text
+from logctl.common.files.text import CODE_PAGE, SAVE_AS_UTF_8, decoded, read_bytes
 from logctl.common.system.paths import is_unescaped_path
 
 _NAME_MAX: Final = 1000
 _BLANK: Final = " \t\f"
 _TRIMMED: Final = "".join(map(chr, range(0x21)))
 """What java.lang.String.trim removes."""
+_UNDECODED: Final = re.compile("[\udc80-\udcff]")
 _ESCAPES: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 
 
@@ -43,7 +44,17 @@ class Pair(NamedTuple):
 def read(path: str, purpose: str = "") -> list[Pair]:
     """The pairs of a file in order, repeated names included, as Apache Kafka takes them. `purpose`: the option that
     names the file. Raises UsageError naming file and line."""
-    return parse_settings(read_text(path, purpose, legacy="iso-8859-1", max_bytes=SETTINGS_MAX_BYTES), path)
+    return parse_file(read_bytes(path, purpose, SETTINGS_MAX_BYTES), path)
+
+
+def parse_file(data: bytes, source: str) -> list[Pair]:
+    """The same for the bytes of the file `source`."""
+    text = decoded(data, source, errors="surrogateescape")
+    for number, line in _logical_lines(text):
+        if _UNDECODED.search(line):
+            hint = f"write letters outside ASCII as escapes such as \\u00fc, which Java reads too, or {SAVE_AS_UTF_8}"
+            raise UsageError(f"{source}, line {number}: {CODE_PAGE}", hint)
+    return parse_settings(text, source)
 
 
 def parse_settings(text: str, source: str) -> list[Pair]:

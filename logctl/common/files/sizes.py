@@ -22,6 +22,8 @@ KEYS_MAX_BYTES: Final = 16 << 20
 """Keys, certificates and their stores, and SSH's known hosts."""
 DOCUMENT_MAX_BYTES: Final = 64 << 20
 """Text that grows with the cluster, such as state, reassignment and offsets files."""
+LINE_MAX_BYTES: Final = 64 << 20
+"""A line of records, or a row of a table."""
 RECORD_MAX_BYTES: Final = 128 << 20
 """A file that becomes one record. By default a broker refuses a request of more than 100 MiB."""
 OUTPUT_MAX_BYTES: Final = 192 << 20

@@ -1,14 +1,13 @@
-"""Text files as people, Windows and spreadsheets save them: every reader of a user's text begins here.
+"""Reads users' text files. Each format is decoded in one way, and what cannot be decoded is refused with its line.
 
-A byte order mark says how a file is encoded: UTF-8, UTF-16 or UTF-32. Without one it is UTF-8, or UTF-16 where its
-first two characters show that. Line ends are '\\n' afterwards, whatever they were. What cannot be decoded is refused
-with its line and the way out: a guessed code page would change names and passwords without a word.
+Text is UTF-8, with or without a byte order mark. YAML and JSON may also be UTF-16 or UTF-32, which their specifications
+tell by the first bytes. Line ends are '\\n' afterwards, whatever they were.
 """
 
 from __future__ import annotations
 
 import codecs
-import re
+import json
 import sys
 from typing import Final
 
@@ -16,40 +15,37 @@ from logctl.common.errors import UsageError
 from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_file, read_stream
 
 STDIN: Final = "-"
-
-_MARKS: Final = (
-    (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF32_LE, "utf-32-le"),  # begins as UTF-16's mark does, so it is looked for first
-    (codecs.BOM_UTF32_BE, "utf-32-be"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
+CODE_PAGE: Final = "the text is not UTF-8; it probably has a code page such as Windows-1252"
+ZERO_BYTE: Final = "a zero byte shows that this is binary data or UTF-16"
+SAVE_AS_UTF_8: Final = (
+    "save the file as UTF-8, in PowerShell with Set-Content -Encoding utf8, or convert it with "
+    "iconv -f ENCODING -t UTF-8 FILE"
 )
-_UNMARKED: Final[dict[tuple[bool, ...], str]] = {
-    (True, False, True, False): "utf-16-le",
-    (False, True, False, True): "utf-16-be",
-}
-"""By which of the first four bytes are not zero: two letters of ASCII, as every format of ours begins."""
-
-_OF_ANOTHER_ENCODING: Final = re.compile(rb"[\x80-\x9f]|[\xc3-\xdf][\xa0-\xbf]")
-"""What no text in ISO 8859-1 has: control characters, and letters followed by signs, as UTF-8 and GBK look in it."""
 
 
-def read_text(path: str, purpose: str = "", *, legacy: str = "", max_bytes: int = DOCUMENT_MAX_BYTES) -> str:
-    """The text of a file; '-' reads standard input. `purpose` begins the message where it cannot be read: the option or
-    the property that names the file. `legacy`: see `decoded`. Raises UsageError."""
-    lead = f"{purpose}: " if purpose else ""
-    return decoded(read_bytes(path, purpose, max_bytes), f"{lead}{source_name(path)}", legacy=legacy)
+def read_text(path: str, purpose: str = "", *, max_bytes: int = DOCUMENT_MAX_BYTES) -> str:
+    """Return the text of a file in UTF-8; '-' reads standard input. `purpose` begins each message: the option or the
+    property that names the file. Raises UsageError."""
+    return decoded(read_bytes(path, purpose, max_bytes), _subject(path, purpose))
+
+
+def read_document_text(path: str, purpose: str = "", *, max_bytes: int = DOCUMENT_MAX_BYTES) -> str:
+    """Return the text of a YAML or JSON file; otherwise as `read_text`."""
+    return decoded_document(read_bytes(path, purpose, max_bytes), _subject(path, purpose))
 
 
 def read_bytes(path: str, purpose: str = "", max_bytes: int = DOCUMENT_MAX_BYTES) -> bytes:
-    """The same before it is decoded."""
+    """Return the bytes of a file; otherwise as `read_text`."""
     try:
         if path == STDIN:
             return read_stream(sys.stdin.buffer, "stdin", max_bytes) if sys.stdin is not None else b""
         return read_file(path, max_bytes)
     except OSError as error:
-        lead = f"{purpose}: " if purpose else ""
-        raise UsageError(f"{lead}{source_name(path)} cannot be read: {reason(error)}") from None
+        raise UsageError(f"{_subject(path, purpose)} cannot be read: {reason(error)}") from None
+
+
+def _subject(path: str, purpose: str) -> str:
+    return f"{purpose}: {source_name(path)}" if purpose else source_name(path)
 
 
 def source_name(path: str) -> str:
@@ -62,37 +58,40 @@ def reason(error: OSError) -> str:
     return (error.strerror or str(error)).lower()
 
 
-def decoded(data: bytes, source: str, *, legacy: str = "") -> str:
-    """The bytes as text with '\\n' at the end of lines. `legacy`: the encoding of what has no mark and is not UTF-8,
-    for a format that prescribes one: ISO 8859-1. Raises UsageError that names the source, the line and the cause."""
-    mark, encoding = encoding_of(data)
-    body = data[len(mark) :]
+def decoded(data: bytes, source: str, encoding: str = "utf-8-sig", errors: str = "strict") -> str:
+    """Return the bytes as text with '\\n' at the end of lines. Raises UsageError that names the source, the line and
+    the likely cause, but no byte, which may be a secret's."""
+    if encoding.startswith("utf-8"):
+        refuse_utf_16(data, f"{source}, line 1")
     try:
-        text = body.decode(encoding)
+        text = _with_line_feeds(data.decode(encoding, errors))
     except UnicodeDecodeError as error:
-        if not legacy or mark or encoding != "utf-8" or _OF_ANOTHER_ENCODING.search(body):
-            raise _undecodable(source, body, encoding, error) from None
-        text = body.decode(legacy)
+        line = _with_line_feeds(error.object[: error.start].decode(error.encoding)).count("\n") + 1
+        cause = CODE_PAGE if error.encoding == "utf-8" else f"the text is not valid {error.encoding.upper()}"
+        raise UsageError(f"{source}, line {line}: {cause}", SAVE_AS_UTF_8) from None
     if "\0" in text:
         line = text.count("\n", 0, text.index("\0")) + 1
-        raise UsageError(f"{source}, line {line}: this is not a text file: it contains a zero byte")
+        raise UsageError(f"{source}, line {line}: {ZERO_BYTE}", SAVE_AS_UTF_8)
+    return text
+
+
+def decoded_document(data: bytes, source: str) -> str:
+    """Return YAML or JSON as text, decoded as `json.loads` decodes bytes. YAML 1.2 has the same rule in section 5.2.
+
+    The parsers' own decoding would not do: their limits are checked on the text, and journals store it."""
+    return decoded(data, source, json.detect_encoding(data))
+
+
+def ascii_of(data: bytes) -> str:
+    """Return the ASCII characters of a text in any encoding, by which a file without a suffix shows its format."""
+    return _with_line_feeds(data.decode("ascii", "ignore").replace("\0", ""))
+
+
+def refuse_utf_16(data: bytes, where: str, hint: str = SAVE_AS_UTF_8) -> None:
+    """Raise UsageError if the data begins like text in UTF-16 with a byte order mark."""
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) and b"\0" in data:
+        raise UsageError(f"{where}: the text is UTF-16, as `>` in Windows PowerShell writes it", hint)
+
+
+def _with_line_feeds(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
-
-
-def encoding_of(data: bytes) -> tuple[bytes, str]:
-    """The byte order mark that the data begins with, perhaps none, and the encoding."""
-    for mark, encoding in _MARKS:
-        if data.startswith(mark):
-            return mark, encoding
-    return b"", _UNMARKED.get(tuple(map(bool, data[:4])), "utf-8")
-
-
-def _undecodable(source: str, body: bytes, encoding: str, error: UnicodeDecodeError) -> UsageError:
-    if encoding != "utf-8":
-        return UsageError(f"{source}: the file is not valid {encoding[:6].upper()}", "save the file as UTF-8")
-    line = body.count(b"\n", 0, error.start) + 1
-    return UsageError(
-        f"{source}, line {line}: the byte 0x{body[error.start]:02x} is not valid UTF-8",
-        "save the file as UTF-8: in PowerShell with Set-Content -Encoding utf8, or convert an older Windows file with "
-        "iconv -f WINDOWS-1252 -t UTF-8 FILE",
-    )

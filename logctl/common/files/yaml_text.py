@@ -54,7 +54,7 @@ def compose(text: str, source: str, hint: str = "") -> list[YamlNode]:
     """Return the root nodes of the documents in a text from `source`. Raises UsageError that names the line."""
     import yaml
 
-    loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    loader: Any = yaml.CSafeLoader
     try:
         return _Composer(loader(_Pieces(_yaml_from_json(text))).get_event, source).documents()
     except yaml.MarkedYAMLError as error:
@@ -204,12 +204,14 @@ def _merged(written: list[tuple[YamlNode, YamlNode]], source: str) -> list[tuple
 
 
 def _unseen(text: str, index: int) -> str:
-    """What may be wrong with a line and cannot be seen in it. A parser often notices in the line after it."""
+    """What may be wrong with a line, where the parser's words hide it. The parser may notice a line later."""
     if _is_json(text):
         return ""
     for line in reversed(text.split("\n", min(index + 1, VALUES_MAX))[max(0, index - 1) : index + 1]):
         if "\t" in line[: len(line) - len(line.lstrip())]:
             return " (the line is indented with a tab; YAML allows only spaces)"
+        if line.startswith("```"):
+            return " (the line is the fence of a Markdown block; remove both fences)"
         if "\xa0" in line:
             return " (the line contains a no-break space, which YAML does not treat as a space)"
     return ""

@@ -38,10 +38,10 @@ class ConfigFileEntry(NamedTuple):
 
 def read_config(path: str) -> list[ConfigFileEntry]:
     """The entries of the file at `path`. Raises UsageError that names the file and the line."""
-    from logctl.common.files.text import read_text
+    from logctl.common.files.text import read_bytes
 
-    text = read_text(path, legacy="iso-8859-1" if _named(path, ".properties") else "", max_bytes=SETTINGS_MAX_BYTES)
-    entries = list(_properties(text, path) if _is_properties(text, path) else _yaml(text, path))
+    data = read_bytes(path, max_bytes=SETTINGS_MAX_BYTES)
+    entries = _properties(data, path) if _is_properties(data, path) else _yaml(data, path)
     return [entry._replace(from_file=True) for entry in entries]
 
 
@@ -49,22 +49,26 @@ def _named(path: str, *endings: str) -> bool:
     return path.lower().endswith(endings)
 
 
-def _is_properties(text: str, path: str) -> bool:
+def _is_properties(data: bytes, path: str) -> bool:
+    from logctl.common.files.text import ascii_of
+
     if _named(path, ".properties", *_YAML_NAMES):
         return _named(path, ".properties")
-    first = _FIRST_SETTING.search(text)
+    first = _FIRST_SETTING.search(ascii_of(data))
     return first is not None and first[1] == "="
 
 
-def _properties(text: str, path: str) -> Iterator[ConfigFileEntry]:
-    from logctl.common.files.properties import parse_settings
+def _properties(data: bytes, path: str) -> Iterator[ConfigFileEntry]:
+    from logctl.common.files.properties import parse_file
 
-    return (ConfigFileEntry(pair.name, pair.value, f"{path}:{pair.line}") for pair in parse_settings(text, path))
+    return (ConfigFileEntry(pair.name, pair.value, f"{path}:{pair.line}") for pair in parse_file(data, path))
 
 
-def _yaml(text: str, path: str) -> Iterator[ConfigFileEntry]:
+def _yaml(data: bytes, path: str) -> Iterator[ConfigFileEntry]:
+    from logctl.common.files.text import decoded_document
     from logctl.common.files.yaml_text import compose
 
+    text = decoded_document(data, path)
     for root in compose(text, path, "write the config file in YAML, or give it a name that ends in .properties"):
         if root.kind != "mapping":
             raise UsageError(f"{path}:{root.line}: settings must be lines of `name: value`")

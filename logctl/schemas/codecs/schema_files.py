@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.common.files.text import decoded, encoding_of, read_bytes
+from logctl.common.files.text import decoded_document, read_bytes
 from logctl.common.system.paths import split_after_path
 from logctl.schemas.codecs.codec import Codec, RegisteredCodec
 from logctl.schemas.codecs.outlines import avro_outline, protobuf_outline, registered_outline
 from logctl.schemas.formats import AVRO, PROTOBUF, parse
 from logctl.schemas.schema import require_library
 
-_AVRO_START = re.compile(rb'\s*+(?:(?://[^\n]*+|/\*(?s:.*?)\*/)\s*+)*+[{\["]')
-"""JSON, perhaps after a byte order mark and comments."""
+_AVRO_START = re.compile(rb'\xff\xfe|\xfe\xff|\xef\xbb\xbf|\s*+(?:(?://[^\n]*+|/\*(?s:.*?)\*/)\s*+)*+[{\["]')
+"""A byte order mark, which no descriptor set has, or JSON, perhaps after comments."""
 
 
 class FileCodecs(NamedTuple):
@@ -50,14 +50,12 @@ def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
 
     path, message = split_after_path(location)
     data = read_bytes(path, "schema")
-    if encoding_of(data)[0]:  # a descriptor set has no byte order mark
-        data = decoded(data, path).encode()
     try:
         if path.endswith(".proto") or not _AVRO_START.match(data):
             return _protobuf(path, data, message, proto_path)
         if message:
             raise ValueError(f"the message name {message} applies only to Protobuf schemas")
-        schema: Any = parse(AVRO, decoded(data, path), existing=True)
+        schema: Any = parse(AVRO, decoded_document(data, path), existing=True)
         plain, after_id = (AvroCodec([schema.text], has_id=has_id) for has_id in (False, True))
         return FileCodecs(AVRO, plain, after_id, avro_outline(schema.root), schema=schema)
     except (ValueError, UsageError, RecursionError) as error:

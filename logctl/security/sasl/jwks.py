@@ -17,7 +17,7 @@ from joserfc.errors import JoseError
 
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES
-from logctl.common.files.text import read_text
+from logctl.common.files.text import read_document_text
 from logctl.security.sasl.identity_provider import provider_location
 
 _SETTING: Final = "sasl.oauthbearer.jwks.endpoint.url"
@@ -62,7 +62,7 @@ class ProviderKeys:
         location = self._location
         try:
             if isinstance(location, str):
-                document = json.loads(read_text(location, max_bytes=KEYS_MAX_BYTES))
+                document = json.loads(read_document_text(location, max_bytes=KEYS_MAX_BYTES))
             else:
                 document = location.request({})
             self._keys, self.failure = _signing_keys(document), ""

@@ -53,16 +53,17 @@ def windows(tmp_path_factory, linux):
     """A user who has saved the cluster's files with Windows PowerShell, and has connected as the README says."""
     tls = linux.folder / "nodes" / "tls"
     with windows_user(tmp_path_factory.mktemp("windows")) as user:
-        save(user, "ca.pem", (tls / "ca.pem").read_text())
-        save(user, "client.properties", (tls / "admin.properties").read_text().replace(str(tls), f"C:/users/{USER}"))
+        save(user, "ca.pem", (tls / "ca.pem").read_text(), "utf-8-sig")
+        properties = (tls / "admin.properties").read_text().replace(str(tls), f"C:/users/{USER}")
+        save(user, "client.properties", properties, "utf-8-sig")
         for line in example("context add").splitlines():
             run(user, linux.with_free_ports(line.replace("kafka-1", "127.0.0.1")))
         yield user
 
 
-def save(windows, name, text):
-    """Write a file as `>` does in Windows PowerShell."""
-    (windows.home / name).write_text(text, encoding="utf-16", newline="\r\n")
+def save(windows, name, text, encoding="utf-16"):
+    """Write a file as Windows PowerShell does, with `>` or with `Set-Content -Encoding utf8`."""
+    (windows.home / name).write_text(text, encoding=encoding, newline="\r\n")
 
 
 def run(windows, line, **options):

@@ -48,7 +48,7 @@ FREE = {
     "HOST", "ID", "INTEGER", "KEY", "KIND", "MEMBER", "N", "NAME", "NEW", "NUMBER", "OFFSET", "PARTITION", "PARTITIONS",
     "PATH", "PATTERN", "PERCENT", "PLACE", "PORT", "POSITION", "PRINCIPAL", "PT", "RATE", "RECORDS", "REGEX",
     "REPLICATION_FACTOR", "RULE", "SHA", "SIZE", "STATE", "STEP", "TEMPLATE", "TEXT", "TIME", "TOKEN", "TOTAL", "URL",
-    "EXPRESSION", "TERMS", "JSON", "X",
+    "EXPRESSION", "TERMS", "JSON", "LINE", "X",
     "OLD", "REASON", "SOURCE", "STATEMENT", "VERSION",
 }  # fmt: skip
 """Values that are anything at all, or that the shell completes itself."""

@@ -8,7 +8,8 @@ from logctl.admin.contexts.session import FrontEnd
 from logctl.admin.copying.origins import origin_headers
 from logctl.admin.records import key_placement
 from logctl.admin.records.placement_rule import ChangedKey, PartitionerChoice
-from logctl.cli.record import load_checks, producing
+from logctl.admin.records.text import LineFormat
+from logctl.cli.record import load_checks, source
 from logctl.cli.record.key_routing import KeyRouter
 from logctl.cli.shell import output
 from logctl.client.producing.partitioner import partition_for
@@ -102,22 +103,24 @@ def test_a_key_from_several_partitions_is_reported(monkeypatch, warnings, carrie
     ("line", "option"),
     [
         (b'{"topic":"t","partition":0,"offset":1,"key":null,"value":"a"}', "--json"),
-        (b"\xef\xbb\xbftopic;partition;offset;timestamp;key;value", "--csv"),
+        (b"topic;partition;offset;timestamp;key;value", "--csv"),
         (b'{"topic":"t","value":"a"}', None),
     ],
 )
-def test_an_export_that_is_read_as_plain_text_is_reported(warnings, line, option):
-    assert producing._warn_if_export(line, "file") is bool(option)
-    assert [warning.split()[-1] for warning in warnings] == [option] * bool(option)
+def test_an_export_that_is_read_as_plain_text_is_reported(line, option):
+    assert format_warning(line, "file").split()[-1:] == [option] * bool(option)
 
 
 @pytest.mark.parametrize(
     ("line", "separator", "name", "count"),
     [(b"a,b", b",", "A.CSV", 1), (b'"a",b', b",", "-", 1), (b"a,b", b",", "-", 0), (b"a:b", b":", "a.csv", 0)],
 )
-def test_a_key_separator_that_splits_a_table_is_reported(warnings, line, separator, name, count):
-    producing._warn_if_csv(line, separator, name)
-    assert len(warnings) == count
+def test_a_key_separator_that_splits_a_table_is_reported(line, separator, name, count):
+    assert bool(format_warning(line, name, separator)) == count
+
+
+def format_warning(line, name, separator=None):
+    return source._format_warning(line, name, source.Source((), None, None, False, LineFormat(separator), print))
 
 
 def line_of(source, origin=None, *, is_masked=False):

@@ -116,7 +116,7 @@ def test_keys_outlast_an_outage_and_follow_a_rotation(provider, keys):
         log_in(keys, old)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_keys_and_tokens_are_read_from_files_as_they_were_saved(provider, tmp_path, encoding):
     document = {"keys": [{"kty": "unknown"}, provider.key.as_dict(private=False)]}
     (tmp_path / "the keys").write_text(json.dumps(document), encoding=encoding)

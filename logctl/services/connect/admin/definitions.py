@@ -15,8 +15,8 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.documents import Value, documents_in
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text
-from logctl.common.files.properties import parse_settings
-from logctl.common.files.text import decoded, read_bytes, source_name
+from logctl.common.files.properties import parse_file
+from logctl.common.files.text import ascii_of, decoded_document, read_bytes, source_name
 from logctl.services.connect.admin.plugins import CLASS
 from logctl.services.connect.admin.status import PAUSED, RUNNING, TARGET_STATES
 
@@ -109,17 +109,15 @@ def _files_of(paths: Iterable[str]) -> list[str]:
 
 def _read(path: str) -> list[ConnectorDefinition]:
     source, suffix, data = source_name(path), Path(path).suffix.lower(), read_bytes(path)
-    if suffix not in _DOCUMENT_SUFFIXES:
-        text = decoded(data, source, legacy="iso-8859-1")
-        if suffix == ".properties" or _PROPERTY_LINE.search(text):
-            config = {pair.name: pair.value for pair in parse_settings(text, source)}
-            if any(config.get(key, "").startswith(('"', "'")) for key in ("name", CLASS)):
-                raise UsageError(
-                    f"{source}: `name` or {CLASS} is in quotes, which a properties file treats as part of the value",
-                    "remove the quotes",
-                )
-            return [ConnectorDefinition(config.get("name", ""), config, where=source)]
-    text = decoded(data, source)
+    if suffix == ".properties" or (suffix not in _DOCUMENT_SUFFIXES and _PROPERTY_LINE.search(ascii_of(data))):
+        config = {pair.name: pair.value for pair in parse_file(data, source)}
+        if any(config.get(key, "").startswith(('"', "'")) for key in ("name", CLASS)):
+            raise UsageError(
+                f"{source}: `name` or {CLASS} is in quotes, which a properties file treats as part of the value",
+                "remove the quotes",
+            )
+        return [ConnectorDefinition(config.get("name", ""), config, where=source)]
+    text = decoded_document(data, source)
     if suffix == ".json":
         json_text.parse(text, source)  # for JSON's own errors; the YAML reader then gives each value its line
     documents = documents_in(text, source)

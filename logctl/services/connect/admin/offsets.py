@@ -16,7 +16,7 @@ from logctl.admin.listings.wording import counted
 from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed, PartialFailure, Unreachable, UsageError
 from logctl.common.files import json_text
-from logctl.common.files.text import read_text, source_name
+from logctl.common.files.text import read_document_text, source_name
 from logctl.security.secrets import HIDDEN, Secret
 from logctl.services.connect.admin.listing import offset_name
 from logctl.services.connect.admin.observers import CONNECTOR, existing_in
@@ -104,7 +104,7 @@ def _sink_entry(name: str, text: str) -> tuple[Any, Any]:
 
 
 def _file_entries(file: str) -> list[tuple[Any, Any]]:
-    document = json_text.parse(read_text(file, "--file"), source_name(file), _FILE_HINT)
+    document = json_text.parse(read_document_text(file, "--file"), source_name(file), _FILE_HINT)
     try:
         return [(entry["partition"], entry["offset"]) for entry in document["offsets"]]
     except KeyError, TypeError:

@@ -20,7 +20,7 @@ from urllib.parse import quote
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import json_text
-from logctl.common.files.text import read_text, reason
+from logctl.common.files.text import read_document_text, read_text, reason
 from logctl.common.system.paths import is_file_name
 from logctl.schemas.compatibility import LEVELS
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource, check_subject, context_of
@@ -202,7 +202,7 @@ def _manifest(folder: Path) -> dict[str, Any]:
     path = str(folder / MANIFEST)
     if not os.path.isfile(path):
         raise UsageError(f"{folder} is not a schema export: it has no {MANIFEST}", _HINT)
-    manifest = json_text.parse(read_text(path), path, _HINT)
+    manifest = json_text.parse(read_document_text(path), path, _HINT)
     if not isinstance(manifest, dict) or manifest.get(_FORMAT_FIELD) != _FORMAT:
         raise UsageError(f"{path} is not the manifest of a schema export in format version {_FORMAT}", _HINT)
     return manifest

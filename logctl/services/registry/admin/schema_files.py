@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from logctl.common.errors import UsageError
-from logctl.common.files.text import read_text, source_name
+from logctl.common.files.text import read_document_text, read_text, source_name
 from logctl.schemas.registry_client import LATEST, SchemaReference, SchemaSource, check_subject
 from logctl.schemas.schema import MAX_TEXT_BYTES
 
@@ -22,8 +22,9 @@ _VERSION_MAX: Final = 2**31 - 1
 
 def read_schema(path: str, format_name: str | None = None, references: Sequence[SchemaReference] = ()) -> SchemaSource:
     """The format is `format_name`, or that of the extension; '-' reads stdin. Raises UsageError."""
-    text, name = read_text(os.path.expanduser(path), max_bytes=MAX_TEXT_BYTES), source_name(path)
     schema_type = format_name.upper() if format_name else format_of(path)
+    read = read_text if schema_type == "PROTOBUF" else read_document_text
+    text, name = read(os.path.expanduser(path), max_bytes=MAX_TEXT_BYTES), source_name(path)
     if schema_type is None:
         hint = "give --format avro, json or protobuf, or name the file *.avsc, *.json or *.proto"
         raise UsageError(f"the schema format of {name} is not known", hint)

@@ -261,11 +261,6 @@ def test_a_key_rules_out_the_undecodable_records_of_other_keys(logctl, fill):
     logctl("record consume @ --key b --value-format msgpack", 4)
 
 
-def test_a_load_that_stops_says_how_to_continue(logctl, tmp_path):
-    (path := tmp_path / "lines.json").write_text('{"value": "a"}\n{broken\n')
-    assert "would write those records twice" in logctl(f"record produce @ {path} --json", 4).err
-
-
 @pytest.mark.parametrize(
     ("values", "options", "sent"),
     [

@@ -1,5 +1,10 @@
 """`record produce` stores the bytes that its options ask for, and warns of an input that it probably misreads."""
 
+import csv
+import io
+import json
+import shlex
+
 import pytest
 from support.shared.record_copies import Stored, read, write
 
@@ -36,9 +41,67 @@ def test_formats_apply_to_each_kind_of_input_unless_a_flag_overrides_them(logctl
     assert [(one.key, one.value) for one in stored(logctl)] == [(SEVEN, value) for value in values]
 
 
-def test_a_faulty_line_is_named_by_its_number_and_the_earlier_lines_are_written(logctl, load):
-    assert "line 3" in load("@:1 --value-format int", b"7\n7\nseven\n7\n", 4)
+@pytest.mark.parametrize(
+    ("options", "data"),
+    [
+        ("--value-format int", b"7\n7\nseven\n7\n"),
+        ("--json --transactional-id load", b'{"value":"a"}\n\n{"value"\n'),
+        ("--csv", "town\nBrno\nPřerov\n".encode("cp1250")),
+        ("--csv --json-column stock", b"id;stock\nA;980\nB;1.250\n"),
+    ],
+)
+def test_a_file_with_a_faulty_line_writes_nothing_and_creates_no_topic(logctl, load, tmp_path, options, data):
+    (path := tmp_path / "input").write_bytes(data)
+    assert f"{path}, line 3" in load(f"@.new {options} {path}", b"", 2)
+    assert f"{logctl.topic}.new" not in logctl("topic list -o name").out
+
+
+def test_a_faulty_line_of_a_pipe_is_named_by_its_number_and_the_earlier_lines_are_written(logctl, load):
+    messages = load("@:1 --value-format int", b"7\n7\nseven\n7\n", 4)
+    assert "line 3" in messages
+    assert "would write those records twice" in messages
     assert [(one.partition, one.value) for one in stored(logctl)] == [(1, SEVEN)] * 2
+
+
+def test_a_file_on_stdin_is_checked_whole_and_then_read_from_its_start(logctl, load):
+    table = b"id;stock\n" + b"A;1.250\n" * 1000
+    load("@:0 --csv --json-column stock", table + b"B;0,5\nC\n", 2)
+    assert stored(logctl) == []
+    load("@:0 --csv --json-column stock", table + b"B;0,5\n")
+    assert [json.loads(one.value)["stock"] for one in stored(logctl)] == [1250] * 1000 + [0.5]
+
+
+def test_a_dry_run_shows_what_the_load_of_a_table_then_writes(logctl, load, tmp_path):
+    (path := tmp_path / "stock.csv").write_bytes("Sklad;\r\ntown;n\r\nPřerov;1.250\r\nBrno;2,5\r\n".encode("cp1250"))
+    options = f"@:0 {path} --csv --encoding windows-1250 --key-column town --json-column n"
+    values = ['{"town":"Přerov","n":1250}', '{"town":"Brno","n":2.5}']
+    assert [line.split()[-1] for line in logctl(f"record produce {options} --dry-run").out.splitlines()[1:]] == values
+    assert stored(logctl) == []
+    assert load(options, b"").count("is read as CSV") == 1
+    assert [(one.key.decode(), one.value.decode()) for one in stored(logctl)] == [
+        *zip(("Přerov", "Brno"), values, strict=True)
+    ]
+
+
+def test_lines_lose_the_mark_of_utf_8_and_need_the_name_of_utf_16(logctl, load):
+    load("@:0 -K :", "é:1\r\n".encode("utf-8-sig"))
+    assert "--encoding" in load("@:0 -K :", "é:1\r\n".encode("utf-16"), 2)
+    load("@:0 -K : --encoding utf-16", "é:1\r\n".encode("utf-16"))
+    assert [(one.key, one.value) for one in stored(logctl)] == [("é".encode(), b"1")] * 2
+
+
+def test_csv_in_a_file_has_the_text_itself_from_records_queries_and_listings(logctl, load):
+    text = "one\ntwo\r\tC:\\x0a"
+    load("@ --json", json.dumps({"key": text, "value": {"note": text}}).encode())
+    logctl(f"group reset {shlex.quote(logctl.topic + text)} --topic @ --to-earliest -y")
+    commands = {
+        "record consume @": ("key", text),
+        """sql 'select note from "@"'""": ("note", text),
+        "group list '@*'": ("name", logctl.topic + text),
+    }
+    for command, (column, cell) in commands.items():
+        [row] = csv.DictReader(io.StringIO(logctl(f"{command} -o csv").data.decode(), newline=""))
+        assert row[column] == cell
 
 
 def test_with_the_option_for_the_topic_every_argument_is_a_file(logctl, load, tmp_path):
@@ -61,7 +124,17 @@ def test_options_without_effect_get_a_warning_or_are_refused(logctl, load):
     assert "--key-format" not in load("@ --key-format int --tombstones", b"7\n")
     assert "--null-value" in load("@ --json --null-value x", b'{"value":"v"}\n')
     assert "--key" in load("@ --key-separator : -k x", b"k:v\n")
-    for options in ("--as-new", "--key-column id", "--json-column id", "--csv -k a", "--encode-key"):
+    for options in (
+        "--as-new",
+        "--key-column id",
+        "--json-column id",
+        "--csv -k a",
+        "--encode-key",
+        "--header-row 1",
+        "--encoding rot13",
+        "--raw --encoding utf-16",
+        "--csv --column-names a,a",
+    ):
         load(f"@ {options}", b"id\n1\n", 2)
     assert len(stored(logctl)) == 4
 

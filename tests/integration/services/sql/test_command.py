@@ -67,7 +67,7 @@ def test_an_adhoc_query(sql):
 class TestAdhocQueries:
     def test_scripts_come_from_files_as_saved_and_from_stdin(self, sql, tmp_path):
         script = f"-- totals; by customer\r\n{TOTALS};\r\nSELECT 'ä;'"
-        (tmp_path / "a.sql").write_text(script, encoding="utf-16")
+        (tmp_path / "a.sql").write_text(script, encoding="utf-8-sig")
         expected = "alice,7\nbob,5\nä;\n"
         assert sql("-f", str(tmp_path / "a.sql"), "-o", "csv", "--no-headers").out == expected
         assert sql("-o", "csv", "--no-headers", stdin=script.encode("utf-8-sig")).out == expected

@@ -238,7 +238,7 @@ def test_a_properties_file_with_a_secret_that_others_may_read_is_warned_about(tm
 # -- file encodings ----------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "iso-8859-1"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize("end", ["\n", "\r\n", " \r\n"])
 def test_a_client_enters_with_tls_and_login_however_its_file_was_saved(tmp_path: Path, encoding: str, end: str) -> None:
     lines = (
@@ -256,7 +256,7 @@ def test_a_client_enters_with_tls_and_login_however_its_file_was_saved(tmp_path:
     assert found.tls.trust[1:] == ("/etc/kafka/trust.p12", None, Secret("changeit"))
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_a_secret_is_read_from_a_file_as_windows_writes_it(tmp_path: Path, encoding: str) -> None:
     (tmp_path / "password").write_bytes("pläne 7\r\n".encode(encoding))
     (tmp_path / "password").chmod(0o600)

@@ -4,32 +4,40 @@ from __future__ import annotations
 
 import csv
 import io
+import json
 import random
+from decimal import Decimal
 from typing import Any
+from unittest import mock
 
 import pytest
 
 from logctl.admin.records import text
 from logctl.admin.records.csv_export import as_csv, title_line
-from logctl.admin.records.csv_loading import CsvOptions, reader_of
+from logctl.admin.records.csv_header import HeaderOptions
+from logctl.admin.records.csv_loading import CsvOptions
 from logctl.admin.records.masked_record import MaskedRecord
+from logctl.cli.record.csv_input import CsvFile
+from logctl.cli.shell import output
 from logctl.common.errors import UsageError
-from logctl.common.files.csv_rows import RowReader
 from logctl.wire.records import NewRecord, Record
 
 _PARTS = [sign.encode() for sign in (*"a,;\t\"'=-@\r\n\0 é\ufeff\x1a", "NULL", "\r\n", "null")] + [b"\xff"]
 _OLD = b"topic,partition,offset,timestamp,key,value,headers\n"
 
 
-def load(data: bytes, step: int = 1, warnings: list[str] | None = None, **options: Any) -> list[Any]:
+def load(data: bytes, step: int = 1 << 20, warnings: list[str] | None = None, **options: Any) -> list[Any]:
+    """Return the records of a regular file that is read in pieces of `step` bytes."""
+    pieces = [*(data[at : at + step] for at in range(0, len(data), step)), b""]
     warn = ([] if warnings is None else warnings).append
-    reader = RowReader(warn, 1 << 20)
-    header, *rows = [
-        row
-        for at in range(0, len(data) + step, step)
-        for row in reader.feed(data[at : at + step], is_last=at >= len(data))
-    ]
-    return list(map(reader_of(header, CsvOptions(**options), warn).parse, rows))
+    with mock.patch.object(output, "warn", lambda sentence: warn(sentence.removeprefix("file: "))):
+        file = CsvFile("file", CsvOptions(**options))
+        file.settle_numbers(pieces)
+        return [parsed for parsed, _ in file.records(pieces, is_pipe=False)]
+
+
+def values(data: bytes, **options: Any) -> list[Any]:
+    return [json.loads(parsed.record.value, parse_float=Decimal) for parsed in load(data, **options)]
 
 
 def record(key: Any, value: Any, headers: Any = (), timestamp: int = 5) -> Record:
@@ -87,7 +95,7 @@ def test_an_export_of_an_earlier_release_needs_a_choice_for_empty_values() -> No
     assert load(_OLD + b"t,first,0,Monday,k,v,\n", as_new=True) == [((b"k", b"v", (), -1), None)]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "cp1252"])
+@pytest.mark.parametrize("step", [1, 1000])
 @pytest.mark.parametrize(
     "table",
     [
@@ -98,11 +106,111 @@ def test_an_export_of_an_earlier_release_needs_a_choice_for_empty_values() -> No
         'id, name\n007, "Zoë ""Z""\n€"\n',
     ],
 )
-def test_a_table_is_read_as_spreadsheets_save_it(table: str, encoding: str) -> None:
+def test_a_table_is_read_as_spreadsheets_save_it(table: str, step: int) -> None:
     warnings: list[str] = []
-    [parsed] = load(table.encode(encoding), warnings=warnings, key_column="ID")
+    [parsed] = load(table.encode(), step, warnings, key_column="ID")
     assert parsed.record[:2] == (b"007", '{"id":"007","name":"Zoë \\"Z\\"\\n€"}'.encode())
-    assert len(warnings) == (encoding == "cp1252")
+    assert not warnings
+
+
+def spelt(number: Decimal, decimal: str, grouping: str) -> str:
+    return f"{number:,}".translate({ord(","): grouping, ord("."): decimal})
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_saved_table_loads_as_its_author_meant_it_or_names_the_option_that_does(seed: int) -> None:
+    rng, refusals = random.Random(seed), set()
+    for _ in range(150):
+        separator, decimal = rng.choice(",;\t"), rng.choice(".,")
+        grouping = rng.choice(["", " ", "\xa0", "'", *[",."[decimal == ","]] * 3])
+        amounts = [Decimal(rng.randrange(-(10**7), 10**7) // rng.choice([1, 1000])).scaleb(-rng.choice([0, 0, 2, 3]))]
+        amounts += [Decimal(rng.randrange(10**5)).scaleb(-rng.choice([0, 2, 3])) for _ in range(rng.randrange(3))]
+        table = [{"id": f"A{at}", "town": "Přerov, CZ", "amount": amount} for at, amount in enumerate(amounts)]
+        has_header, padding = rng.random() < 0.8, [""] * 2 * rng.randrange(2)
+        above = rng.choice([[], [[]], [["Stock, March", *padding]], [["Stock", *padding], ["March"], padding]])
+        rows = [*above, list(table[0])] if has_header else []
+        rows += [[row["id"], row["town"], spelt(row["amount"], decimal, grouping)] for row in table]
+        rows.insert(rng.randrange(len(rows) + 1), padding)
+        out = io.StringIO()
+        out.write(rng.choice(["", f"sep={separator}\r\n", "#TYPE System.Management.Automation.PSCustomObject\r\n"]))
+        csv.writer(out, delimiter=separator, quoting=rng.choice([csv.QUOTE_MINIMAL, csv.QUOTE_ALL])).writerows(rows)
+        remedies = {
+            "--decimal-separator": {"decimal": decimal},
+            "--column-names": {"header": HeaderOptions(names=tuple(table[0]))},
+        }
+        options = {"json_columns": ("amount",)}
+        while True:
+            try:
+                assert values(out.getvalue().encode(), **options) == table
+                break
+            except UsageError as error:
+                if (option := next((option for option in remedies if option in error.hint), None)) is None:
+                    raise
+            assert not (has_header and option == "--column-names")
+            options |= remedies.pop(option)
+            refusals.add(option)
+    assert refusals == {"--decimal-separator", "--column-names"}
+
+
+@pytest.mark.parametrize(
+    ("cells", "numbers"),
+    [
+        ("1.250|980|1250,75", "1250 980 1250.75"),
+        ("1.250|0.125", "1.250 0.125"),
+        ("1,250|1,250,000", "1250 1250000"),
+        ("1 250|-1,5E+03", "1250 -1.5E+03"),
+        ("[1.250]|1,5", "[1.250] 1.5"),
+    ],
+)
+def test_one_number_settles_the_decimal_separator_of_a_file(cells: str, numbers: str) -> None:
+    rows = load("\n".join(["n", *cells.split("|")]).encode(), 4, json_columns=("n",))
+    assert [row.record.value.decode() for row in rows] == [f'{{"n":{number}}}' for number in numbers.split()]
+
+
+@pytest.mark.parametrize("above", ["Stock;\n", "Stock\n\n", "Stock, March\nin pieces\n\n", "#TYPE Some.Type\n", ";\n"])
+def test_titles_above_a_table_of_texts_are_skipped(above: str) -> None:
+    assert values(f"{above}name;town\nAda;Bern\n".encode()) == [{"name": "Ada", "town": "Bern"}]
+
+
+def test_a_title_directly_above_needs_a_column_of_values_or_its_line() -> None:
+    assert values(b"Stock\nname;n\nAda;7\n") == [{"name": "Ada", "n": "7"}]
+    assert values(b'Stock "A\nx,y\n2025;town\nAda;Bern\n', header=HeaderOptions(3)) == [{"2025": "Ada", "town": "Bern"}]
+    with pytest.raises(UsageError, match="line 2 has 2 cells") as caught:
+        load(b"name\nLovelace, Ada\nHopper, Grace\n")
+    assert "--header-row" in caught.value.hint
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        "1,Ada\n2,Bob",
+        "A1,Ada\nA27,Bob",
+        "Ada,paid\nBob,open\nCy,paid",
+        "ada@example.org\nx",
+        "2026-01-31T10:00Z,a\nb,c",
+    ],
+)
+def test_a_first_row_that_may_be_data_is_refused(table: str) -> None:
+    with pytest.raises(UsageError, match="line 1 may be data") as caught:
+        load(table.encode())
+    assert "--header-row 1" in caught.value.hint
+    assert len(load(table.encode(), header=HeaderOptions(1))) == table.count("\n")
+
+
+@pytest.mark.parametrize("table", ["name,town\nAda,Bern", "address1,n\n1 Main St,x", "id,type\n1,type", "a\na\nb"])
+def test_an_ordinary_header_row_is_not_refused(table: str) -> None:
+    assert [list(row) for row in values(table.encode())] == [table.split("\n")[0].split(",")]
+
+
+def test_a_row_of_a_pipe_becomes_a_record_before_the_next_piece_is_awaited() -> None:
+    pieces = iter([b"a,b\n", b'1,"x\n', b'y"\n', b"2,z\rrest", b"unread"])
+    records = CsvFile("stdin", CsvOptions(json_columns=("a",))).records(pieces, is_pipe=True)
+    assert [next(records)[1], next(records)[1], *pieces] == [2, 4, b"unread"]
+
+
+def test_names_and_keys_stay_text_whatever_signs_they_have() -> None:
+    [parsed] = load(b'"%s""k",{}\n"a""\\\n",%d\n', key_column='%s"k')
+    assert (parsed.record.key, json.loads(parsed.record.value)) == (b'a"\\\n', {'%s"k': 'a"\\\n', "{}": "%d"})
 
 
 def test_only_the_chosen_columns_are_json() -> None:
@@ -114,15 +222,23 @@ def test_only_the_chosen_columns_are_json() -> None:
     ("data", "options", "message"),
     [
         (b'a,b\n"1\n2",3\n4\n', {}, "line 4 has 1 cell, but the header row in line 1 has 2"),
-        (b"Report\n\na;b\n", {}, "line 3 has 2 cells"),
+        (b"Report\na;b\nc;d\n", {}, "line 2 has 2 cells"),
+        (b"Report\n\nname\nAda\n", {}, "line 1 may be a title"),
+        (b"Gr\xf6\xdfe;Ort\nklein;Bern\ngross;Genf\n", {}, "line 1: the text is not UTF-8"),
+        (b"id,name,n\n1,Ada,2\nTotal:,,2\n", {}, "line 3 is a row of totals"),
+        (b"a,b\n\nc,d\n", {"header": HeaderOptions(2)}, "line 2, which --header-row names"),
+        (b"a;n\nx;980\ny;1.250\n", {"json_columns": ("n",)}, "line 3: '1.250' .* is ambiguous"),
+        (b"a,n\nx,1.250\n", {"json_columns": ("n",)}, "line 2: '1.250' .* is ambiguous"),
+        (b"a;n\nx;1,5\ny;1.5\n", {"json_columns": ("n",)}, "line 3: '1.5' .* in line 2"),
+        (b"a;n\nx;1.5\n", {"json_columns": ("n",), "decimal": ","}, "line 2: '1.5' .* --decimal-separator"),
         (b"a,,b\n1,2,3\n", {}, "line 2: column 2 has text, but no name"),
-        (b'a,b\n1,"2\n3,4\n', {}, "line 2: the input ends within a quoted cell"),
-        (b'a,b\n1,"2"3\n', {}, "line 2: text follows"),
+        (b'a,b\n1,"2\n3,4\n', {}, "line 2: a quoted cell is not closed"),
+        (b'a,b\n1,"2"3\n', {}, "line 2: .* text follows"),
         (b"a,a\n", {}, "line 1: two columns"),
         (b"a,b\n", {"key_column": "c"}, "no column 'c' for --key-column"),
-        (b"a\n007\n", {"json_columns": ("a",)}, "line 2: the cell of 'a' is not JSON"),
-        ("a\nПривет\n".encode("cp1251"), {}, "line 2 is not UTF-8"),
-        (b"a\n\xc3\xa9\n\xe9\n", {}, "line 3 is not UTF-8"),
+        (b"a\n007\n", {"json_columns": ("a",)}, "line 2: '007' in the column 'a' is not JSON"),
+        ("a\nPřerov\n".encode("cp1250"), {}, "line 2: the text is not UTF-8"),
+        (b"a\n\xc3\xa9\n\xe9\n", {}, "line 3: the text is not UTF-8"),
         (_OLD + b"t,0,0,1.7E+12,k,v,\n", {}, "line 2: the timestamp"),
         (_OLD + b"Total,0,3,,,,\n", {}, "line 2 has no key, value or timestamp"),
         (_OLD, {"key_column": "key"}, "--key-column does not apply"),
@@ -152,7 +268,7 @@ def test_the_dump_of_another_tool_gets_a_conversion() -> None:
 @pytest.mark.parametrize("row", [b"Total,3", b"1.23457E+18,3", b",3", b"id,n"])
 def test_a_doubtful_row_gets_one_warning(row: bytes) -> None:
     warnings: list[str] = []
-    load(b"id,n\n%s\n%s\n" % (row, row), warnings=warnings, key_column="id")
+    load(b"id,n\n%s\n%s\n7,7\n" % (row, row), warnings=warnings, key_column="id")
     assert [warning[:6] for warning in warnings] == ["line 2"]
 
 
@@ -233,11 +349,6 @@ def test_only_plain_text_is_parsed_for_a_schema(item: dict[str, Any]) -> None:
     parsed = dict(item)
     text.parse_document(parsed, "value", 1)
     assert parsed == item
-
-
-def test_a_file_that_changes_from_windows_text_to_utf_8_is_refused() -> None:
-    with pytest.raises(UsageError, match="line 3"):
-        load(b"name\n" + "Zoë\n".encode("cp1252") + "Zoë\n".encode())
 
 
 def test_each_header_of_an_edited_cell_begins_at_a_name_and_an_equals_sign() -> None:

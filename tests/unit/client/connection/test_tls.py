@@ -54,17 +54,19 @@ def test_any_certificate_in_the_truststore_is_trusted(authority: Authority, tmp_
     """That of an intermediate authority without the root, and that of the broker itself, as in Java."""
     intermediate = authority.intermediate("branch")
     broker = intermediate.issue("localhost")
-    stores = authority.trust, intermediate.trust, broker.certificate, _saved_by_powershell(intermediate.trust)
+    stores = authority.trust, intermediate.trust, broker.certificate, _saved_by_powershell(authority.trust, "utf-8-sig")
     with listening(broker) as port:
         for trust in stores:
             assert meet(port, ssl_ca_location=trust).cluster_id == "scripted"
         other = authority.intermediate("other").issue("localhost").leaf.cert_chain_pems[0].bytes().decode()
         assert "not signed by a trusted authority" in refused(port, ssl_ca_pem=other).message
+        with pytest.raises(UsageError, match="UTF-16"):
+            meet(port, ssl_ca_location=_saved_by_powershell(authority.trust, "utf-16"))
 
 
-def _saved_by_powershell(path: Path) -> Path:
-    saved = path.with_suffix(".utf16.pem")
-    saved.write_text(path.read_text(), encoding="utf-16")
+def _saved_by_powershell(path: Path, encoding: str) -> Path:
+    saved = path.with_suffix(f".{encoding}.pem")
+    saved.write_text(path.read_text(), encoding=encoding)
     return saved
 
 

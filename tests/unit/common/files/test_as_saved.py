@@ -14,7 +14,7 @@ from logctl.admin.partitions.elections import read_places
 from logctl.admin.state.files import load_state, read_acls
 from logctl.admin.topics.delete_records import read_cuts
 from logctl.common.errors import UsageError
-from logctl.common.files.text import read_text
+from logctl.common.files.text import read_document_text, read_text
 from logctl.engine.config.config_file import read_config
 from logctl.schemas.codecs.schema_files import codecs_of_file
 
@@ -53,17 +53,20 @@ KINDS = (
     ),
     Kind(
         "trim.json", '{"partitions": [{"topic": "pay", "partition": 2, "offset": 100}], "version": 1}\n',
-        lambda path: read_cuts(read_text(path), path), {("pay", 2): 100},
+        lambda path: read_cuts(read_document_text(path), path), {("pay", 2): 100},
     ),
     Kind(
         "elect.json", '{\n\t"partitions": [{"topic": "pay", "partition": "2"}]\n}\n',
-        lambda path: read_places(read_text(path), path), {"pay": (2,)},
+        lambda path: read_places(read_document_text(path), path), {"pay": (2,)},
     ),
     Kind(
         "plan.json", '{"logctl_plan": 1, "title": "größer"}\n',
-        lambda path: read_plan(read_text(path), path).title, "größer",
+        lambda path: read_plan(read_document_text(path), path).title, "größer",
     ),
-    Kind("plan.txt", "logctl_plan: 1\ntitle: größer\n", lambda path: read_plan(read_text(path), path).title, "größer"),
+    Kind(
+        "plan.txt", "logctl_plan: 1\ntitle: größer\n",
+        lambda path: read_plan(read_document_text(path), path).title, "größer",
+    ),
     Kind(
         "state.yaml", 'owner: Müller\ntopics:\n- name: pay\n  partitions: "3"\n  configs: {retention.ms: "60000"}\n',
         lambda path: [(item.owner, *item.wanted[:4]) for item in load_state([path]).items],
@@ -79,6 +82,7 @@ KINDS = (
         lambda path: [(rule.principal, rule.operation) for rule in read_acls(path)], [("User:jörg", "read")],
     ),
 )  # fmt: skip
+ONLY_UTF_8 = ("node.properties", "server.conf", "offsets.csv")
 
 
 @pytest.mark.parametrize("saved", SAVED)
@@ -86,7 +90,11 @@ KINDS = (
 def test_a_file_means_the_same_however_it_was_saved(kind: Kind, saved: str, tmp_path: Path) -> None:
     path = tmp_path / kind.name
     path.write_bytes(SAVED[saved](kind.text))
-    assert kind.read(str(path)) == kind.value
+    if saved in ("PowerShell", "UTF-16 without a mark") and kind.name in ONLY_UTF_8:
+        with pytest.raises(UsageError, match=r"line 1: .*(UTF-16|not UTF-8)"):
+            kind.read(str(path))
+    else:
+        assert kind.read(str(path)) == kind.value
 
 
 @pytest.mark.parametrize(
@@ -130,6 +138,7 @@ def test_offsets_that_may_mean_another_number_are_refused(text: str, complaint: 
             r"s\.yaml:3: the text is not YAML: .*the line contains a no-break space",
         ),
         ("owner: a\nscope:\n\ttopics: []\n", r"s\.yaml:3: the text is not YAML: .*indented with a tab"),
+        ("```yaml\nowner: a\n```\n", r"s\.yaml:1: the text is not YAML: .*Markdown"),
         ("", r"no topics, ACLs or other resources are declared in .*s\.yaml"),
     ],
 )

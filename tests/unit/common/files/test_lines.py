@@ -1,50 +1,60 @@
-"""Lines that arrive in pieces: the same ones, wherever the pieces end."""
-
-from __future__ import annotations
+"""Input that arrives in pieces gives the same bytes, wherever the pieces end."""
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from logctl.common.errors import UsageError
-from logctl.common.files.lines import Documents, Payloads
+from logctl.common.files.lines import recoded, with_line_feeds, without_mark
+
+SIZES = [1, 2, 3, 1000]
 
 
-def fed(cutter: Payloads, data: bytes, piece_bytes: int = 1 << 20) -> bytes:
-    return b"".join(cutter.feed(data[at : at + piece_bytes]) for at in range(0, len(data), piece_bytes))
+def cut(data, size):
+    """Return the pieces with a pause after each."""
+    return [*(piece for at in range(0, len(data), size) for piece in (data[at : at + size], None)), b""]
 
 
-def unheard(sentence: str) -> None:
-    raise AssertionError(sentence)
+def joined(pieces):
+    *body, end = [piece for piece in pieces if piece is not None]
+    assert end == b""
+    assert all(body)
+    return b"".join(body)
 
 
 @given(st.text("a\r\n", max_size=12).map(str.encode), st.integers(1, 12))
-def test_lines_end_with_a_line_feed_or_a_return_or_both(data: bytes, piece_bytes: int) -> None:
-    assert fed(Payloads("input", unheard), data, piece_bytes).splitlines() == data.splitlines()
+def test_lines_end_with_a_line_feed_or_a_return_or_both(data, size):
+    assert joined(with_line_feeds(cut(data, size))) == data.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
 
 
-def test_a_byte_order_mark_is_part_of_a_payload_and_warned_about() -> None:
-    warnings: list[str] = []
-    assert fed(Payloads("a.txt", warnings.append), b"\xef\xbb\xbfa\r\nb") == b"\xef\xbb\xbfa\nb"
-    assert warnings == [
-        "a.txt begins with a byte order mark, which is sent as part of the first record; to leave the mark out, save "
-        "the input as UTF-8 without BOM (in PowerShell 7: Set-Content -Encoding utf8NoBOM)"
-    ]
+@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.parametrize("mark", [b"", b"\xef\xbb\xbf"])
+@pytest.mark.parametrize("data", [b"", b"a", b"\xef\xbb", b"\xff\xfeabc\n", b"a\0\xef\xbb\xbf\xfc"])
+def test_only_the_mark_of_utf_8_at_the_start_is_dropped(size, mark, data):
+    assert joined(without_mark(cut(mark + data, size))) == data
 
 
-def test_payloads_in_utf_16_become_utf_8_but_bytes_that_look_like_its_mark_stay() -> None:
-    warnings = []
-    assert fed(Payloads("a.txt", warnings.append), "größe\r\nb\r\n".encode("utf-16"), 7) == "größe\nb\n".encode()
-    assert warnings == ["a.txt is text in UTF-16; its lines are sent as UTF-8"]
-    assert fed(Payloads("a.txt", unheard), b"\xff\xfeabc\n") == b"\xff\xfeabc\n"
+def test_a_short_first_line_does_not_wait_for_more():
+    assert next(without_mark([b"a\n", None])) == b"a\n"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])
-def test_a_document_comes_in_any_unicode_encoding(encoding: str) -> None:
-    text = '{"key": "schlüssel 😀"}\r\n{"key": "b"}\r\n'
-    assert fed(Documents("a.jsonl", unheard), text.encode(encoding), 64) == text.replace("\r", "").encode()
+@pytest.mark.parametrize("size", SIZES)
+def test_utf_16_is_refused_unless_it_is_named(size):
+    with pytest.raises(UsageError, match="UTF-16") as caught:
+        joined(without_mark(cut("größe\r\n".encode("utf-16"), size)))
+    assert "--encoding" in caught.value.hint
 
 
-def test_a_document_that_ends_in_the_middle_of_a_character_is_refused() -> None:
-    with pytest.raises(UsageError, match="not valid UTF-16"):
-        fed(Documents("a.jsonl", unheard), "a".encode("utf-16") + b"\x00\xdc\x00\x00")
+@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-be", "cp1250", "utf-8"])
+def test_a_named_encoding_becomes_utf_8(size, encoding):
+    assert joined(recoded(cut("Přerov\r\nŁódź".encode(encoding), size), encoding)) == "Přerov\r\nŁódź".encode()
+
+
+@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.parametrize(("encoding", "rest"), [("cp1252", b"\x81c"), ("utf-16", b"\x00\xdc"), ("utf-8", b"\xc3")])
+def test_an_invalid_byte_is_refused_with_its_line_after_the_text_before_it(size, encoding, rest):
+    taken = []
+    with pytest.raises(UsageError, match=r"^line 3: "):
+        taken.extend(recoded(cut("€\r\nb\r".encode(encoding) + rest, size), encoding))
+    assert b"".join(filter(None, taken)) == "€\r\nb\r".encode()

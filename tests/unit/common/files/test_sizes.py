@@ -33,11 +33,11 @@ def test_a_limit_below_a_mebibyte_is_named_in_kibibytes() -> None:
 
 @pytest.mark.parametrize(("content", "number"), [(b"a\n123456789\nb\n", 2), (b"12345678\n\n123456789", 3)])
 def test_a_record_line_above_the_limit_is_named(tmp_path: Path, monkeypatch, content: bytes, number: int) -> None:
-    monkeypatch.setattr(record_input, "LINE_LIMIT_BYTES", 8)
+    monkeypatch.setattr(record_input, "LINE_MAX_BYTES", 8)
     monkeypatch.setattr(timed_input, "_CHUNK_BYTES", 4)
     (file := tmp_path / "records").write_bytes(content)
-    with record_input.opened(str(file)) as descriptor, pytest.raises(UsageError, match=f"line {number} of records "):
-        list(record_input.lines(descriptor, record_input.Interrupts(), name="records"))
+    with record_input.opened(str(file)) as descriptor, pytest.raises(UsageError, match=f"line {number} "):
+        list(record_input.lines(record_input.pieces(descriptor, record_input.Interrupts())))
 
 
 def test_a_slow_pipe_does_not_use_up_the_timeout(monkeypatch) -> None:

@@ -25,6 +25,10 @@ FORMS = {
 @pytest.mark.parametrize("file", FORMS)
 def test_every_form_gives_the_same_connector(tmp_path, file, encoding):
     (tmp_path / file).write_text(FORMS[file], encoding, newline="\r\n")
+    if encoding == "utf-16" and file in ("flat.properties", "no-suffix"):
+        with pytest.raises(UsageError, match="UTF-16"):
+            read_definitions([str(tmp_path / file)])
+        return
     [found] = read_definitions([str(tmp_path / file)])
     assert (found.name, {**found.config, "name": "a"}) == ("a", {**CONFIG, "name": "a"})
 

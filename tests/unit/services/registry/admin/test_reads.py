@@ -94,7 +94,7 @@ def test_the_diff_is_between_the_last_two_versions_by_default(orders):
 def test_the_layout_of_a_file_makes_no_difference(registry, tmp_path):
     registry.register("orders", PROTO.format("int32"), "PROTOBUF")
     file = tmp_path / "order.proto"
-    file.write_bytes(PROTO.format("int32 ").replace("\n", "\r\n").encode("utf-16"))
+    file.write_bytes(PROTO.format("int32 ").replace("\n", "\r\n").encode("utf-8-sig"))
     assert logctl("schema", "diff", "orders", "--file", file, "--exit-code").out == ""
     file.write_text(PROTO.format("string"))
     lines = changed_lines(logctl("schema", "diff", "orders", "--file", file).out)
@@ -135,7 +135,7 @@ def test_the_registry_has_the_last_word_at_its_own_level(orders, tmp_path):
 def test_files_are_checked_without_a_registry(tmp_path, extension, template, old, new):
     before, after = tmp_path / f"old.{extension}", tmp_path / f"NEW.{extension.upper()}"
     before.write_text(template.format(old), encoding="utf-8-sig")
-    after.write_text(template.format(new), encoding="utf-16")
+    after.write_text(template.format(new), encoding="utf-8-sig" if after.suffix == ".PROTO" else "utf-16")
     logctl("schema", "check", before, "--against", before, "--level", "FULL")
     [problem] = logctl("schema", "check", after, "--against", before, "-o", "json", code=1).json["incompatibilities"]
     assert problem["name"].endswith("id")
