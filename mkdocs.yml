@@ -16,9 +16,8 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
-# Their index pages, and the page on earlier releases, link to these.
+# Their index pages link to these.
 not_in_nav: |
-  /reference/first-releases.md
   /reference/cli/*.md
   /internals/decisions/0*.md
 
@@ -83,7 +82,6 @@ nav:
       - reference/guarantees.md
       - reference/limits.md
       - reference/systems.md
-      - reference/earlier-releases.md
       - reference/rights.md
       - reference/performance.md
       - reference/comparison.md
