@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from typing import Any, Final
 
 from released.surface import Names, Surface, shell
 
 from logctl.admin.command_nesting import unnested
+from logctl.admin.playbooks.reader import read_playbook
 from logctl.cli.misuse import corrected
 from logctl.errors import UsageError
 
@@ -22,12 +24,16 @@ def losses(recorded: Surface, today: Surface) -> dict[str, str]:
 
 def _losses_of(subject: str, names: Names, recorded: Surface, today: Surface) -> Iterator[tuple[str, str]]:
     kind, _, title = subject.partition(" ")
-    if kind == "spelling":
-        for line in (line for line in names if line not in today.get(subject, {})):
-            if not _served(line, {"#1": []}):  # the line may end with an option that needs a value
-                yield f"{subject}: {line}", "is refused"
-        return
     now = today.get(subject)
+    if kind == "spelling":
+        missing = [line for line in names if line not in (now or {})]  # such a line may end with an option
+        yield from ((f"{subject}: {line}", "is refused") for line in missing if not _served(line, {"#1": []}))
+        return
+    if now is None and kind == "change":
+        yield from ((name, "is missing") for name in _lost_of_change(subject, names))
+        return
+    if subject == "file playbook step .":  # each value of `change` has a subject of its own
+        names = names | {"change": []}
     if now is None and kind in ("json", "csv"):  # the command may have become a spelling of another command
         command = title.partition(" .")[0]
         meant = _served(command, recorded.get(f"command {command}", {}))
@@ -37,8 +43,8 @@ def _losses_of(subject: str, names: Names, recorded: Surface, today: Surface) ->
         return
     for name, traits in names.items():
         if now is not None and name in now:
-            if change := _change(kind, traits, now[name]):
-                yield f"{subject}: {name}", change
+            if difference := _change(kind, traits, now[name]):
+                yield f"{subject}: {name}", difference
         elif not (kind == "command" and _served(title, names, name)):
             yield f"{subject}: {name}", "is missing"
     for name, traits in (now or {}).items():
@@ -62,6 +68,24 @@ def _change(kind: str, before: list[str], now: list[str]) -> str | None:
 
 def _values(traits: set[str] | list[str]) -> set[str]:
     return {trait for trait in traits if trait.startswith('"')}
+
+
+def _lost_of_change(subject: str, names: Names) -> list[str]:
+    """Return what is lost of a change that the schema of playbooks lacks. Their reader may still translate it."""
+    change, _, path = subject.removeprefix("change ").partition(" .")
+    if not _lacks_argument(change, "no_such_argument"):
+        return [subject]
+    return [f"{subject}: {name}" for name in names if not path and _lacks_argument(change, name)]
+
+
+def _lacks_argument(change: str, name: str) -> bool:
+    """Return whether the reader of playbooks knows the change, and refuses the argument's name."""
+    step = {"change": change, "with": {name.removesuffix("[]"): "1"}}
+    try:
+        read_playbook(json.dumps({"name": "trial", "description": "A trial.", "steps": [step]}), "trial.yaml")
+    except UsageError as error:
+        return "has no argument" in str(error)
+    return False
 
 
 def _served(command: str, parameters: Names, name: str = "") -> str | None:

@@ -107,3 +107,8 @@ def test_a_known_word_works_and_a_hint_does_not(today: Surface, monkeypatch: pyt
         "command topic count",
         "spelling topic: topic count",
     }
+
+
+def test_a_change_that_playbooks_can_still_name_works_without_its_schema() -> None:
+    recorded = {"change topic create .": {"partitions": ["int"], "gone": ["int"]}, "change topic count .": {}}
+    assert set(losses(recorded, {})) == {"change topic create .: gone", "change topic count ."}
