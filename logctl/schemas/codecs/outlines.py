@@ -46,7 +46,6 @@ def protobuf_outline(codec: Any) -> list[Any]:
 
 
 def _field_outline(field: Any) -> tuple[Any, ...]:
-    is_repeated = field.is_repeated if hasattr(field, "is_repeated") else field.label == field.LABEL_REPEATED
     symbols = field.enum_type and {value.name: value.number for value in field.enum_type.values}
     message = field.message_type and field.message_type.full_name
-    return field.name, field.json_name, field.type, is_repeated, message, symbols
+    return field.name, field.json_name, field.type, field.is_repeated, message, symbols

@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from logctl.schemas.codecs.codec import NumberText
-from logctl.schemas.protobuf.fields import is_map, is_repeated
+from logctl.schemas.protobuf.fields import is_map
 
 _LONG_WRAPPERS: Final = ("google.protobuf.Int64Value", "google.protobuf.UInt64Value")
 _SCALAR_FILES: Final = {f"google/protobuf/{name}.proto" for name in ("wrappers", "struct", "timestamp", "duration")}
@@ -48,7 +48,7 @@ def _fields(message: Any) -> list[tuple[str, Any, bool]]:
 def _field_value(value: Any, field: Any) -> Any:
     if isinstance(value, dict) and is_map(field):
         return {key: _item(item, field.message_type.fields_by_name["value"]) for key, item in value.items()}
-    if isinstance(value, list) and is_repeated(field):
+    if isinstance(value, list) and field.is_repeated:
         return [_item(item, field) for item in value]
     return _item(value, field)
 
@@ -65,7 +65,7 @@ def _number(value: Any) -> Any:
 
 
 def _default(field: Any) -> Any:
-    if is_repeated(field):
+    if field.is_repeated:
         return {} if is_map(field) else []
     if field.enum_type is not None:
         return None if field.enum_type.full_name == "google.protobuf.NullValue" else field.enum_type.values[0].name

@@ -14,7 +14,7 @@ from google.protobuf.descriptor import FieldDescriptor as Field
 
 from logctl.schemas.codecs import codec
 from logctl.schemas.codecs.codec import DEPTH_MAX, DataMisfit, expected
-from logctl.schemas.protobuf.fields import WRAPPERS_FILE, is_map, is_repeated
+from logctl.schemas.protobuf.fields import WRAPPERS_FILE, is_map
 
 _INTEGERS: Final = {
     Field.CPPTYPE_INT32: (32, True),
@@ -61,14 +61,9 @@ def checked_message(descriptor: Any, value: Any, depth: int = 0) -> Any:
             error.within(name)
             raise
     for field in descriptor.fields:
-        if _is_required(field) and value.get(field.name) is None and value.get(field.json_name) is None:
+        if field.is_required and value.get(field.name) is None and value.get(field.json_name) is None:
             raise DataMisfit("the required field is missing").within(field.name)
     return checked
-
-
-def _is_required(field: Any) -> bool:
-    """Newer releases of the library have properties in place of `label`."""
-    return bool(field.is_required if hasattr(field, "is_required") else field.label == Field.LABEL_REQUIRED)
 
 
 def _field_named(descriptor: Any, name: str) -> Any:
@@ -85,7 +80,7 @@ def _field_value(field: Any, value: Any, depth: int) -> Any:
     """Null leaves a field unset."""
     if value is None:
         return None
-    if not is_repeated(field):
+    if not field.is_repeated:
         return _single(field, value, depth)
     if is_map(field):
         return _map(field.message_type.fields_by_name, value, depth)

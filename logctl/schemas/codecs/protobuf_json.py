@@ -20,7 +20,7 @@ from google.protobuf.unknown_fields import UnknownFieldSet
 
 from logctl.schemas.codecs.codec import shortened, shortest_float
 from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
-from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
+from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map
 
 _HEADER_BYTES: Final = 5
 _SCALE_MAX: Final = 1000
@@ -93,7 +93,7 @@ class ProtobufDocuments:
         return []
 
     def _default(self, field: Any) -> Any:
-        if is_repeated(field):
+        if field.is_repeated:
             return {} if is_map(field) else []
         return (self._of_item(field) or _unchanged)(field.default_value)
 
@@ -123,7 +123,7 @@ class ProtobufDocuments:
             of_value = self._of_item(field.message_type.fields_by_name["value"]) or _unchanged
             return lambda entries: {key: of_value(entries[key]) for key in sorted(entries)}
         of_item = self._of_item(field)
-        if not is_repeated(field):
+        if not field.is_repeated:
             return of_item
         return list if of_item is None else lambda items: list(map(of_item, items))
 
@@ -155,7 +155,7 @@ def _refuse_other_types(message: Any) -> None:
             raise ValueError(f"its Protobuf field {field.number} does not have the type of {field.name}")
     for field, value in message.ListFields():
         if field.message_type is not None and not is_map(field):
-            for inner in value if is_repeated(field) else (value,):
+            for inner in value if field.is_repeated else (value,):
                 _refuse_other_types(inner)
 
 
@@ -209,7 +209,7 @@ def in_protobuf_mapping(message: Any, document: Any) -> Any:
 
 
 def _field_in_mapping(field: Any, value: Any) -> Any:
-    if value is None or not is_repeated(field):
+    if value is None or not field.is_repeated:
         return in_protobuf_mapping(field.message_type, value)
     if is_map(field):
         of_value = field.message_type.fields_by_name["value"].message_type

@@ -15,7 +15,6 @@ from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.system.shell_words import quote
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
-from logctl.schemas.protobuf.fields import is_repeated
 from logctl.services.registry.plugin import REGISTRY
 from logctl.services.sql.model.connect_decimals import decimal_reader
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
@@ -472,7 +471,7 @@ def _options_misfit(registered: RegisteredCodec, part: RecordPart) -> str:
         message = protobuf_message(registered, name)
     except ValueError as error:
         return str(error)
-    lossy = [field.name for field in message.fields if not (field.has_presence or is_repeated(field))]
+    lossy = [field.name for field in message.fields if not (field.has_presence or field.is_repeated)]
     return f"its field {lossy[0]} cannot be null" if lossy and part.options.nullable else ""
 
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from logctl.schemas.avro.types import NO_DEFAULT, AvroType, avro_logical_type
-from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
+from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map
 from logctl.services.sql.model.continuous.plan import SqlColumn
 from logctl.services.sql.model.formats.column_types import CLOCK_TYPES, INTEGER_BITS, TEMPORAL, ColumnType
 from logctl.services.sql.model.schemas import FieldPath
@@ -148,10 +148,10 @@ class SchemaTypes:
         if is_map(field):
             return ColumnType("MAP", (self._of_item(field.message_type.fields_by_name["value"], outer),))
         item = self._of_item(field, outer)
-        entry = field.message_type if is_repeated(field) else None
-        if entry is not None and entry.name.endswith("Entry") and not any(map(is_repeated, entry.fields)):
+        entry = field.message_type if field.is_repeated else None
+        if entry is not None and entry.name.endswith("Entry") and not any(part.is_repeated for part in entry.fields):
             return self._of_entries(item)
-        return ColumnType("ARRAY", (item,)) if is_repeated(field) else item
+        return ColumnType("ARRAY", (item,)) if field.is_repeated else item
 
     def _of_entries(self, entry: ColumnType) -> ColumnType:
         """`entry`: the type of the items of an array that may be a map in Connect's form."""
