@@ -102,7 +102,7 @@ class CreateRequest(NamedTuple):
         sentence = f"save {'all' if self.full else 'the new'} records of {counted(len(chosen), 'topic')}"
         step = Step(create.name, f"{sentence}: {join_names(chosen, 10)}" if chosen else sentence, arguments)
         changes = (Change(_RESOURCE, None, {BY_STEP: True}),)
-        warnings = (*(entry.sentence for entry in findings), *store.format_warnings())
+        warnings = tuple(entry.sentence for entry in findings)
         return ReadyPlan(Plan(f"add a backup point to {store.url}", changes, (step,), warnings=warnings))
 
 
@@ -120,7 +120,6 @@ class PointRun:
         self.source = BackupSource(session, self._store, arguments["topics"], arguments.get("exclude", ()))
         self.ranges: dict[TopicPartition, Range] = {}
         self._points: list[Point] = []
-        self.format_warnings: list[str] = []
         self.gaps: list[str] = []
         """The point's warnings about records that may be in no point."""
 
@@ -168,7 +167,6 @@ class PointRun:
             warnings=source.warnings + self.gaps,
             failures=source.failures,
         )
-        self.format_warnings = [] if self._deletion else self._store.format_warnings()
         self._store.commit(point, index, {name: point_id for name, (point_id, _) in self._earlier.items()})
         keep_going(session)
         return point
@@ -354,7 +352,6 @@ def _events(session: Session, arguments: CreateArguments) -> RunningAction:
         point = yield from run.events()
     except DeadlineExceeded as error:  # the outcome is known, unlike that of other steps
         raise OperationFailed(f"no point was added: {error.message}", error.hint) from error
-    yield from (Remains(warning("backup-format", sentence), fails=False) for sentence in run.format_warnings)
     failing = run.gaps if arguments.get("fail_on_gaps") else ()
     yield from (Remains(warning("backup-gap", sentence), sentence in failing) for sentence in point["warnings"])
     yield from (Remains(warning("backup-incomplete", sentence), fails=True) for sentence in point["failures"])

@@ -133,21 +133,6 @@ class BackupStore:
             for point_id in sorted(self.point_ids("indexes") - self.point_ids())
         ]
 
-    def is_in_format_1(self) -> bool:
-        """Return whether the newest sound point has format 1. No such point is added after a point in format 2."""
-        for point_id in sorted(self.point_ids(), reverse=True):
-            with suppress(BackupDamaged):
-                return bool(self._document(point_key(point_id))[_FORMAT_FIELD] == 1)
-        return False
-
-    def format_warnings(self) -> list[str]:
-        """Return a sentence if a point in the present format would shut an earlier release out of the store."""
-        sentence = (
-            f"this is the first point in format {_FORMAT} in {self.url}: from then on, logctl 0.5.0 refuses the store, "
-            "so upgrade all jobs and machines that use the store"
-        )
-        return [sentence] if self.is_in_format_1() else []
-
     def stored_indexes(self, point_ids: Iterable[str]) -> Iterator[tuple[str, StoredIndex | BackupDamaged]]:
         """Yield each point's id and index. Only one index is unpacked at a time, because format 1 has large indexes."""
 
@@ -210,15 +195,11 @@ class BackupStore:
         }
 
     def commit(self, point: Point, index: PointIndex, built_on: Mapping[str, str]) -> None:
-        """Make a point visible. `built_on`: by topic, the point from which the index has taken extents.
-
-        A deletion's point keeps a store in format 1, because the store's jobs may still run an earlier release.
-        """
+        """Make a point visible. `built_on`: by topic, the point from which the index has taken extents."""
         point_id = point["id"]
         if self.point_ids().issuperset(built_on.values()):
-            version = 1 if point.get("deletion") and self.is_in_format_1() else _FORMAT
-            self._put(index_key(point_id), index if version == 1 else self._put_list(point, index, built_on), version)
-            self._put(point_key(point_id), point, version)
+            self._put(index_key(point_id), self._put_list(point, index, built_on))
+            self._put(point_key(point_id), point)
             if self.point_ids().issuperset(built_on.values()):
                 return
             self.objects.delete([point_key(point_id), index_key(point_id), *list_keys(point_id)])
@@ -230,7 +211,7 @@ class BackupStore:
         stored_index, own_list = split_index(index, self._sound_ranges(built_on), self._list, unsaved_topics)
         list_document = {"id": point["id"], **own_list.document()}
         for key in list_keys(point["id"]) if own_list.extents else ():
-            self._put(key, list_document, _FORMAT)
+            self._put(key, list_document)
         return stored_index
 
     def _sound_ranges(self, built_on: Mapping[str, str]) -> dict[Place, ListedRange]:
@@ -265,8 +246,8 @@ class BackupStore:
             return [(extent, damage) for extent in extents]
         return [(extent, _damage_in(data[extent["position"] - start :], extent)) for extent in extents]
 
-    def _put(self, key: str, document: Mapping[str, object], version: int) -> None:
-        data = gzip.compress(json.dumps({**document, _FORMAT_FIELD: version}).encode(), 6)
+    def _put(self, key: str, document: Mapping[str, object]) -> None:
+        data = gzip.compress(json.dumps({**document, _FORMAT_FIELD: _FORMAT}).encode(), 6)
         self.objects.put(key, [data], len(data))
 
     def _get(self, key: str, position: int = 0, length: int | None = None) -> bytes | memoryview:
