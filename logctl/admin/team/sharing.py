@@ -31,10 +31,6 @@ _SUMMARY: Final = (
     f"a running change holds a group {LEASE_PREFIX}ID, so __consumer_offsets is created if it is missing",
     "with ACLs, give each operator the rights: logctl acl preset team --principal User:NAME",
 )
-_EARLIER_RELEASES: Final = (
-    "logctl 0.5.0 and earlier ignore the shared journal and its rules, and their `state apply --delete` can delete "
-    "the topics of both; upgrade all operators and jobs"
-)
 
 
 def parse_retention_ms(text: str) -> int:
@@ -82,7 +78,7 @@ class ShareJournal(NamedTuple):
         ):
             existing = snapshot.topics.get(needed.name)
             yield _adoption(existing, needed) if existing else _creation(session, snapshot, needed, tuning)
-        yield ReadyPlan(switch_plan(shared=True)._replace(summary=_SUMMARY, warnings=(_EARLIER_RELEASES,)))
+        yield ReadyPlan(switch_plan(shared=True)._replace(summary=_SUMMARY))
 
 
 class UnshareJournal(NamedTuple):

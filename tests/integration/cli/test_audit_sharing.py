@@ -56,11 +56,9 @@ def consequences(operator, *words):
 
 def test_sharing_is_confirmed_journalled_repeatable_and_reversible(ann, bob):
     assert "no secrets or records" in ann("audit", "share", "--dry-run").out
-    assert "`state apply --delete` can delete" in str(ann.json("audit", "share", "--dry-run")["warnings"])
     ann("audit", "share", code=5)
     ann("audit", "share", "--retention", "90", "-y", code=2)
-    [warning] = [line for line in ann("audit", "share", "-y").err.splitlines() if "warning" in line]
-    assert "logctl 0.5.0 and earlier ignore" in warning
+    assert "warning" not in ann("audit", "share", "-y").err
     assert states(bob) == {"share the journal": "done"}
     assert not bob.json("audit", "share")["changed"]
     assert [bob.json("audit", "share", "--retention", "forever")["changed"] for _ in range(2)] == [True, False]

@@ -12,8 +12,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import now_ms
-from logctl.client.names import JOURNAL_TOPIC, STATE_TOPIC, or_near
-from logctl.client.service_records import customary_format
+from logctl.client.names import or_near
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import matches
 from logctl.common.system import shell_words
@@ -33,7 +32,7 @@ from logctl.services.mirror.model.account import (
 from logctl.services.mirror.model.account_records import account_entries, left_entries, left_items, stored_account
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.service_selection import is_local_state, is_mirror_signal
+from logctl.services.mirror.model.service_selection import is_local_state
 
 _EXCLUDE: Final = {AccountKind.TOPIC: "--exclude", AccountKind.GROUP: "--exclude-group"}
 _MAX_NAMES: Final = 30
@@ -65,21 +64,13 @@ def chosen_items(account: SourceAccount, labels: Iterable[str]) -> set[ItemKey]:
     value that names no item to leave."""
     items = {item.key: item for item in account.items if item.kind in _EXCLUDE}
     candidates = [item for item in items.values() if _can_be_left(item)]
-    internal = (item.name for item in items.values() if item.reason is AccountReason.INTERNAL)
-    signals = [name for name in internal if is_mirror_signal(customary_format(name))]
     chosen: set[ItemKey] = set()
     for kind, name in parse_leave(labels):
         if (named := items.get((kind, name))) is not None:
             keys = [named.key] if _can_be_left(named) else []
         else:
             keys = [item.key for item in candidates if item.kind is kind and matches(item.name, (name,))]
-        # Release 0.6 required --leave for the shared journal.
-        is_journal = kind is AccountKind.TOPIC and any(
-            matches(topic, (name,)) for topic in (JOURNAL_TOPIC, STATE_TOPIC)
-        )
-        # Earlier releases required it for heartbeats and checkpoints too.
-        is_signal = kind is AccountKind.TOPIC and any(matches(topic, (name,)) for topic in signals)
-        if not keys and not is_signal and not (is_journal and name.startswith("_")):
+        if not keys:
             outstanding = (item for item in items.values() if item.kind is kind and item.is_outstanding)
             named = named or next((item for item in outstanding if matches(item.name, (name,))), None)
             raise _nothing_to_leave(kind, name, named, [item.name for item in candidates if item.kind is kind])
@@ -219,7 +210,7 @@ def settle_account(session: Session, name: str, source: str | None, labels: list
 
 
 def decision_plan(name: str, left: Collection[ItemKey]) -> Plan:
-    """The plan of --leave for a mirror that has stopped for good, such as a mirror of an earlier release."""
+    """The plan of --leave for a mirror that has stopped for good."""
     labels = leave_labels(left)
     resources = tuple(left_resource(name, label) for label in labels)
     sentence = f"record the decision to leave {join_names(labels, 10)} on the source cluster"

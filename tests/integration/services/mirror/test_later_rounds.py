@@ -56,7 +56,7 @@ def test_the_heartbeats_and_checkpoints_of_a_deleted_mirror_block_no_failover(pa
     pair.target.logctl("mirror", "delete", "first", "-y")
     pair.source.logctl("topic", "delete", "rides", "-y")
     pair.back.run_once("--mirror", "replacement")
-    for options in (), ("--source-lost",), ("--leave", "topic:heartbeats"):
+    for options in (), ("--source-lost",):
         pair.source.logctl("mirror", "failover", "--dry-run", *options)
 
 

@@ -76,13 +76,11 @@ def test_a_failover_carries_the_topics_that_are_still_selected(monkeypatch, is_l
 # -- the account -------------------------------------------------------------------------------------------------------
 
 
-def test_leave_still_accepts_heartbeats_but_no_other_internal_topic():
-    names = ("heartbeats", "__consumer_offsets")
-    items = (AccountItem(AccountKind.TOPIC, name, AccountReason.INTERNAL, is_selected=False) for name in names)
-    account = SourceAccount(tuple(items))
-    assert chosen_items(account, ["topic:heartbeats"]) == set()
+@pytest.mark.parametrize("name", ["heartbeats", "__consumer_offsets", "_logctl_journal"])
+def test_leave_refuses_an_internal_topic(name):
+    account = SourceAccount((AccountItem(AccountKind.TOPIC, name, AccountReason.INTERNAL, is_selected=False),))
     with pytest.raises(OperationFailed):
-        chosen_items(account, ["topic:__consumer_offsets"])
+        chosen_items(account, [f"topic:{name}"])
 
 
 @pytest.mark.parametrize("label", ["topic:_missing", "group:heartbeats", "topic:*logctl*"])

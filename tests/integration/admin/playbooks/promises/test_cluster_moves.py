@@ -67,7 +67,7 @@ def test_a_migration_and_the_way_back_lose_and_repeat_nothing(new_untidy):
     assert_repetition_is_harmless(new, "migrate-cluster", "out")
 
     with mirroring(new, old, "back"):
-        old.play("fail-back", "--approve", mirror="back", leave="topic:_logctl_journal")
+        old.play("fail-back", "--approve", mirror="back")
     assert contents(new, *TOPICS) == contents(old, *TOPICS)
     assert all(unread(new, group) == unread(old, group) for group in ("stopped", "lagging", "live"))
     assert_repetition_is_harmless(old, "fail-back", "back")
