@@ -180,7 +180,6 @@ class RunningNode:
         if parts.is_clustered:
             is_only_voter = parts.metadata.raft.is_alone
             self._access = PeerAccess(self.settings, parts.addresses, self._log_event, is_only_voter=is_only_voter)
-            self._access.check_upgrade(parts.metadata.stored_image)
         return Peers(
             self._loop,
             self._find_peer,

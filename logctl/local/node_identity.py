@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from logctl.common.errors import Declined, OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.common.system.private_folders import make_private_folder
 from logctl.local import local_nodes
 from logctl.security.exposure import protocols_of
@@ -56,20 +56,6 @@ def _protocols(settings: Mapping[str, str]) -> dict[str, str]:
 
 def _refuses_anonymous(settings: Mapping[str, str]) -> bool:
     return bool(settings.get("authorizer.class.name")) and "User:ANONYMOUS" not in super_users(settings)
-
-
-def check_running_nodes(folder: Path, settings: Mapping[str, str]) -> None:
-    """Raises Declined where nodes of an earlier release run, which could not log in at a node that starts now."""
-    if CONTROLLER not in listeners_with_password(settings) or (folder / _FILE).exists():
-        return
-    is_cluster = (folder / "nodes.json").exists()
-    if is_cluster and any(node.is_running for node in local_nodes.nodes_in(folder)):
-        flag = local_nodes.data_flag(folder)
-        raise Declined(
-            f"the running nodes of {folder} were started by an earlier logctl release and do not authenticate to each "
-            "other; a node that starts now would require those nodes to authenticate",
-            f"restart all nodes together to enable authentication: `logctl down{flag}`, then `logctl up{flag}`",
-        )
 
 
 def password(folder: Path) -> str:

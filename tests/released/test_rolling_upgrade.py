@@ -1,8 +1,7 @@
-"""A running cluster is upgraded one node at a time, while clients work: from the previous release, and from release
-0.2, whose nodes had no password of their own."""
+"""A running cluster of the previous release is upgraded one node at a time, while clients work. A cluster of an older
+release has to stop first."""
 
 import json
-import stat
 from pathlib import Path
 
 import pytest
@@ -11,17 +10,12 @@ from support.clients.steady_load import steady_load
 from support.clusters.data_folder import data_folder
 
 from logctl.common.build import this_build
-from logctl.engine.config.authorizer_settings import STANDARD
+from logctl.common.releases import PREVIOUS_RELEASE, release_of
+from logctl.local import local_nodes
 
 RELEASES = [path.parent.name for path in Path(__file__).parent.glob("v*/commit")]
 PREVIOUS = max(RELEASES, key=lambda name: [int(number) for number in name.removeprefix("v").split(".")])
 pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("rolling upgrade")]
-
-
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
-    """The environment in which `python -m logctl` is release 0.2."""
-    return released_program("v0.2", tmp_path_factory.mktemp("released"))
 
 
 def check_builds(folder, upgraded, count, version):
@@ -33,7 +27,7 @@ def check_builds(folder, upgraded, count, version):
     assert (f"{version} (commit unknown)" in health) == (len(upgraded) < count)
 
 
-def upgrade(folder, node_ids, login=None, version="0.1.0"):
+def upgrade(folder, node_ids, login, version):
     """After each step every node leads a partition, and all others copy a record from it."""
     count = len(node_ids)
     for topic, min_isr in (("orders", 2), ("everywhere", count)):
@@ -58,41 +52,23 @@ def test_a_secured_cluster_of_the_previous_release(tmp_path):
         upgrade(folder, (1, 2, 3), login, PREVIOUS.removeprefix("v"))
 
 
-def test_a_plain_cluster_with_a_broker_that_has_no_vote(tmp_path, released):
+def test_the_previous_release_is_the_last_recorded_release_before_this_one():
+    earlier = [name for name in RELEASES if release_of(name) < release_of(this_build().version)]
+    assert release_of(PREVIOUS_RELEASE) == max(map(release_of, earlier))
+
+
+@pytest.mark.parametrize("release", ["v0.2", "v0.7.0"])
+def test_a_running_cluster_of_an_older_release_is_refused_and_starts_after_a_stop(tmp_path, release):
+    (program := tmp_path / "older").mkdir()
+    older = released_program(release, program)
     with data_folder(tmp_path / "plain") as folder:
-        folder.up("--nodes", 3, **released)
-        folder.manage("node", "join", "--detach", *folder.target, **released)
-        upgrade(folder, (2, 4, 1, 3))
-
-
-def test_a_secured_cluster_of_release_0_2(tmp_path, released):
-    with data_folder(tmp_path / "secured") as folder:
-        folder.up("--nodes", 3, "--secure", **released)
-        assert folder.admin("config", "get", "--broker", 1, "super.users").out.strip() == "User:admin;User:node"
-        named_node = folder.add_user("node", "secret")
-        upgrade(folder, (1, 2, 3), folder.add_user("shop", "secret", "--topic", "orders", "--group", "*"))
-        assert folder.topics_seen_by(named_node) == []
-        assert stat.S_IMODE(folder.path.stat().st_mode) == 0o700
-
-
-def test_nodes_with_acls_and_no_login_get_a_password_when_they_restart_together(tmp_path, released):
-    acls = ("-c", f"authorizer.class.name={STANDARD}", "-c", "allow.everyone.if.no.acl.found=true")
-    with data_folder(tmp_path / "acls") as folder:
-        folder.up("--nodes", 3, *acls, **released)
+        folder.up("--nodes", 3, **older)
         folder.admin("topic", "create", "orders", "--config", "min.insync.replicas=3")
-        assert "restart all nodes together" in folder.manage(
-            "node", "restart", "--rolling", "-y", *folder.target, code=5
-        )
-        folder.admin("acl", "grant", "--principal", "User:*", "--operation", "describe", "--cluster", "-y")
+        running = local_nodes.running_in(folder.path)
+        assert PREVIOUS_RELEASE in folder.manage("node", "restart", "--rolling", "-y", *folder.target, code=5)
+        assert local_nodes.running_in(folder.path) == running
+
         folder.manage("down")
         folder.up()
         folder.wait_in_sync()
         folder.admin("record", "produce", "orders", stdin=b"x\n")
-
-
-def test_the_first_start_stops_where_followers_would_be_refused(tmp_path, released):
-    with data_folder(tmp_path / "secured") as folder:
-        folder.up("--nodes", 2, "--secure", "-c", "listener.name.internal.ssl.client.auth=none", **released)
-        folder.manage("node", "stop", 2)
-        refusal = folder.manage("node", "start", 2, "--detach", code=2)
-        assert "nodes connect to listener INTERNAL as User:ANONYMOUS" in refusal

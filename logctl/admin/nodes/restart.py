@@ -30,11 +30,13 @@ from logctl.admin.nodes.rolling import (
     rolling_facts,
 )
 from logctl.admin.nodes.start import resume, start_node
+from logctl.client.admin.builds import peer_versions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
-from logctl.local import local_nodes, node_identity, start_options
+from logctl.common.releases import refuse_old_peers
+from logctl.local import local_nodes
 
 _RESTARTED: Final = {"restarted": True, BY_STEP: True}
 
@@ -63,8 +65,9 @@ class RestartRequest(NamedTuple):
                 "nodes that were started with different --data folders cannot be restarted in one command",
                 "run `logctl node restart ID... --data FOLDER` once for each --data folder of the nodes",
             )
-        node_identity.check_running_nodes(folder, start_options.load(folder).settings)
         facts = rolling_facts(session.cluster, session.deadline)
+        if any(here[node_id].engine == "logctl" for node_id in wanted):
+            refuse_old_peers(peer_versions(session.cluster, facts.members, wanted, session.deadline))
         if not self.node_ids and (others := sorted(facts.members.difference(wanted))):
             left_out = with_noun("node", [str(node_id) for node_id in others], 10)
             session.cluster.warn_operator(f"only the nodes in {folder} are restarted, which leaves out {left_out}")

@@ -99,7 +99,7 @@ def _stages_of_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, str]:
         if _MODE not in values:
             raise UsageError(
                 f"broker {entity.name} has no setting {_MODE}",
-                "`logctl node secure` needs nodes that run this logctl version, not Apache Kafka or an older logctl",
+                "`logctl node secure` needs nodes that run logctl's own broker, not Apache Kafka",
             )
         stages[int(entity.name)] = values[_MODE] if values.get(_KEYSTORE) else "off"
     return stages

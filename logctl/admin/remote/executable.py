@@ -29,15 +29,13 @@ DESCRIBING_FILES: Final = re.compile(rf"^(site-packages/logctl/(__init__\.py|{ST
 
 
 class ExecutableBuild(NamedTuple):
-    """The digest identifies the build, because earlier releases all have one version and no commit. `version` and
+    """The digest identifies the build, because different builds can have one version and no commit. `version` and
     `feature_limits`, the highest level of each feature that the build can read, are None if the file does not say.
-    `unserved_groups`: the types of groups whose feature the build reads, but does not serve. `suffix`: of its
-    compiled libraries, such as `.cpython-314-x86_64-linux-gnu.so`; empty without any."""
+    `suffix`: of its compiled libraries, such as `.cpython-314-x86_64-linux-gnu.so`; empty without any."""
 
     digest: str
     version: Build | None = None
     feature_limits: tuple[tuple[str, int], ...] | None = None
-    unserved_groups: tuple[str, ...] = ()
     suffix: str = ""
 
     def __str__(self) -> str:
@@ -63,12 +61,9 @@ def build_from(digest: str, files: Mapping[str, str]) -> ExecutableBuild:
     build = Build(str(version), commit if is_commit(commit) else None, bool(remark)) if version else None
     tables = _constants(files.get(_FEATURES_FILE, ""))
     try:
-        carried = dict(tables.get("CARRIED_FEATURES", {}))
-        ranges = {**tables["SUPPORTED_FEATURES"], **carried}
-        limits = tuple((name, int(highest)) for name, (_, highest) in ranges.items())
-        kinds = tuple(kind for kind in ("share", "streams") if f"{kind}.version" in carried)
-        return ExecutableBuild(digest, build, limits, kinds)
-    except KeyError, TypeError, ValueError:
+        limits = tuple((name, int(highest)) for name, (_, highest) in tables["SUPPORTED_FEATURES"].items())
+        return ExecutableBuild(digest, build, limits)
+    except AttributeError, KeyError, TypeError, ValueError:
         return ExecutableBuild(digest, build)
 
 

@@ -45,7 +45,6 @@ from logctl.admin.remote.node_settings import (
     new_settings,
     replication_settings,
     roles_in,
-    with_listener_for_old_nodes,
 )
 from logctl.admin.remote.quorum_settings import present_voters, servers_edit, with_voter_settings
 from logctl.admin.remote.running_settings import read_running_settings
@@ -392,9 +391,6 @@ class _Site:
         if not membership.voters:
             initial_voters(self._members)
         settings = new_settings(host, membership.roles_of(host), self._given, secure=self._is_secured)
-        may_be_old = any(STATIC_VOTERS in other for other in self._found.installed().values())
-        if may_be_old and host.engine == "logctl" and "listeners" not in self._given:
-            settings = with_listener_for_old_nodes(host, settings)
         quorum = {} if STATIC_VOTERS in settings else membership.settings()
         replication = replication_settings(sum("broker" in membership.roles_of(other) for other in self._members))
         return settings | {name: value for name, value in (quorum | replication).items() if name not in settings}

@@ -245,18 +245,6 @@ def _protocol(name: str, controller: str, *, secure: bool) -> str:
     return name if name in _PROTOCOLS else "PLAINTEXT"
 
 
-def with_listener_for_old_nodes(host: RemoteHost, settings: Settings) -> dict[str, str]:
-    """Releases up to 0.2 fetch from a broker without a vote only at a listener named INTERNAL. It is added
-    to a broker that is open anyway, at the unused port of the controller."""
-    listeners = listeners_in(settings)
-    is_plain = all(listener.name != "INTERNAL" and is_open(settings, listener) for listener in listeners)
-    if "controller" in roles_in(settings) or not is_plain:
-        return dict(settings)
-    [unused] = _listeners(host, ["controller"], {}, secure=False)
-    listeners.append(unused._replace(name="INTERNAL"))
-    return {**settings, **_listener_settings(host, listeners, settings, secure=False)}
-
-
 # -- an installed node -------------------------------------------------------------------------------------------------
 
 

@@ -47,11 +47,12 @@ from logctl.admin.remote.registration import on_own_machine
 from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named
 from logctl.admin.remote.survey import survey_of
-from logctl.admin.remote.unserved import unserved_uses
+from logctl.client.admin.builds import peer_versions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
+from logctl.common.releases import PREVIOUS_RELEASE, refuse_old_peers, release_of
 from logctl.local.apache.releases import is_older_release, refuse_older_release
 from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.node_engines import ENGINE_NAMES
@@ -145,6 +146,16 @@ def _refuse_unreadable(cluster: Cluster, build: ExecutableBuild) -> None:
                 "choose a newer build, or lower the level with `logctl cluster feature-downgrade`; "
                 "metadata.version cannot be lowered",
             )
+
+
+def _refuse_distant_releases(cluster: Cluster, machines: InventoryNodes, build: ExecutableBuild) -> None:
+    """Raise OldPeer if a release after the previous release would run beside a release before it."""
+    if build.version is not None:
+        restarted = [int(host.node_id or 0) for host in machines.hosts]
+        versions = peer_versions(cluster, machines.facts.members, restarted, Deadline(_QUERY_S))
+        versions[f"the nodes that would get {build}"] = build.version.version
+        if max(map(release_of, versions.values())) > release_of(PREVIOUS_RELEASE):
+            refuse_old_peers(versions)
 
 
 def _check_python(nodes: RemoteNodes, host: RemoteHost, build: ExecutableBuild) -> None:
@@ -248,7 +259,7 @@ def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoic
             message = f"no machine has the previous executable any more (digest {digest})"
             raise OperationFailed(message, "name the build with --executable FILE")
         _refuse_unreadable(session.cluster, builds[digest])
-        warnings += unserved_uses(session.cluster, builds[digest], machines.options.blocking, Deadline(_QUERY_S))
+        _refuse_distant_releases(session.cluster, operation.nodes, builds[digest])
     return operation._replace(warnings=tuple(dict.fromkeys(warnings)))
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.connection.client import Gathered
@@ -57,6 +57,15 @@ def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -
         {node: result for node in sorted(wanted) if isinstance(result := results[node], NodeBuild)},
         {node: result for node in sorted(wanted) if isinstance(result := results[node], LogctlError)},
     )
+
+
+def peer_versions(
+    cluster: Cluster, members: Collection[int], restarted: Collection[int], deadline: Deadline
+) -> dict[str, str]:
+    """Return by name the version of each logctl node that runs while another node of `restarted` starts."""
+    peers = [node_id for node_id in members if any(other != node_id for other in restarted)]
+    builds = node_builds(cluster, peers, deadline.at_most(deadline.left_s / 2)).answers
+    return {f"node {node_id}": node.build.version for node_id, node in builds.items() if node.build}
 
 
 def nodes_by_build(builds: Mapping[int, NodeBuild]) -> dict[Build, list[int]]:
@@ -117,4 +126,4 @@ def _without_api(cluster: Cluster, node_id: int, error: LogctlError) -> NodeBuil
 
 
 def _not_reported(node_id: int) -> NotOffered:
-    return NotOffered(f"node {node_id} does not report its build; that needs logctl 0.4.0 on the node and on a broker")
+    return NotOffered(f"node {node_id} does not report its build; that needs logctl on the node and on a broker")

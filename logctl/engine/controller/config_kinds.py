@@ -75,7 +75,7 @@ _LEAST: Final = "min.insync.replicas"
 
 
 def _check_minimum(name: str, after: Values) -> None:
-    """With brokers of Apache Kafka or of an earlier release, all brokers go by one value (KIP-966)."""
+    """With brokers of Apache Kafka, all brokers go by one value (KIP-966)."""
     rest = "while eligible.leader.replicas.version is 1"
     if name:
         raise WireError(

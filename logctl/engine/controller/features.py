@@ -17,7 +17,7 @@ from typing import Any
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.election_rules import ELIGIBLE_FEATURE, ELIGIBLE_SINCE, ElectionRules
 from logctl.engine.controller.image import METADATA_VERSION, Image, ResourceType
-from logctl.engine.controller.versions import ENGINE_FEATURE, SERVED_FROM_ENGINE_LEVEL, SUPPORTED_FEATURES
+from logctl.engine.controller.versions import SUPPORTED_FEATURES
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.update_features import (
@@ -87,9 +87,6 @@ def _check(controller: Controller, update: FeatureUpdateKey, updates: list[Featu
         lowest, highest = broker.features.get(name, (0, 0))
         if level and not lowest <= level <= highest:
             raise _refused(update, f"broker {broker.broker_id} supports levels {lowest} to {highest}")
-        engine = broker.features.get(ENGINE_FEATURE)
-        if level and engine and engine[1] < SERVED_FROM_ENGINE_LEVEL.get(name, 0):
-            raise _refused(update, f"broker {broker.broker_id} runs an older logctl, which does not serve the feature")
     if level < controller.image.features.get(name, 0):
         _check_downgrade(update)
 

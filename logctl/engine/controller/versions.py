@@ -41,9 +41,6 @@ ENGINE_FEATURE: Final = "logctl.engine"
 ENGINE_LEVEL: Final = 3
 """The highest level of `ENGINE_FEATURE` that a broker of this version registers."""
 
-SERVED_FROM_ENGINE_LEVEL: Final = {"share.version": 2, "streams.version": 2}
-"""Features that brokers of a lower engine level register without serving them, in order to open Apache's folders."""
-
 MIN_ISR_FEATURE: Final = "logctl.min.insync.replicas"
 """Never finalized. The highest level that a broker registers is the min.insync.replicas of its own file."""
 

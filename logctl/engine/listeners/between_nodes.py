@@ -1,7 +1,6 @@
 """Checks that the nodes of a cluster can reach each other with these settings, and would be authorized.
 
-Each refusal has the lines to add, because files of earlier releases lack them: those nodes trusted every connection to
-a controller listener, and replicated over it.
+Each refusal has the lines to add to the settings.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ def inter_broker_of(settings: Settings) -> InterBrokerListener | None:
     if listener is None:
         return None
     protocol = "PLAINTEXT" if ListenerSettings(settings, listener).connects_in_plaintext else listener.protocol
-    return InterBrokerListener(listener.name, PROTOCOLS[protocol], settings.text(_NAME).upper() or "INTERNAL")
+    return InterBrokerListener(listener.name, PROTOCOLS[protocol])
 
 
 def check_inter_broker_name(settings: Settings) -> None:

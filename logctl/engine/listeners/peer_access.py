@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from logctl.common.errors import UsageError
 from logctl.engine.broker.authorization import ANONYMOUS
-from logctl.engine.broker.metadata.node_addresses import Addresses, replicates_at_controller
+from logctl.engine.broker.metadata.node_addresses import Addresses
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.broker.request import BROKER_LANES
 from logctl.engine.listeners.between_nodes import check_super_user, login_lines
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.engine.network.peers import PLAIN, PROBE, PeerEndpoint
-from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.security.channel import Access
 from logctl.security.sasl.client import Login, SaslLogin
 from logctl.security.secrets import Secret
@@ -21,8 +20,6 @@ from logctl.security.secrets import Secret
 if TYPE_CHECKING:
     from logctl.engine.config.addresses import ListenerAddress
     from logctl.engine.config.settings import Settings
-    from logctl.engine.controller.image import Image
-    from logctl.wire.access_control import AccessControlEntry
 
 
 class PeerAccess:
@@ -57,17 +54,6 @@ class PeerAccess:
                 check_super_user(settings, first, principal)
         self._controllers, self._brokers, self._remedy = controllers, brokers, remedy
 
-    def check_upgrade(self, image: Image) -> None:
-        """At the first start after an earlier release: raises UsageError where upgraded leaders would refuse this
-        follower. That would show only at the last node, as an outage."""
-        listener, before = self._settings.inter_broker_listener, image.brokers.get(self._settings.node_id)
-        if listener is None or self._brokers is None or before is None or len(image.brokers) < 2:
-            return
-        principal = _principal(ListenerSettings(self._settings, listener), self._brokers)
-        acls = image.acls.values()
-        if principal and replicates_at_controller(before) and not _may_replicate(self._settings, principal, acls):
-            check_super_user(self._settings, listener, principal)
-
     def find(self, node_id: int, lane: str) -> PeerEndpoint | None:
         """Where the connection of that lane goes.
 
@@ -75,10 +61,10 @@ class PeerAccess:
         a removed node with the same id, and a refused probe would fence a running broker.
         """
         if lane in BROKER_LANES:
-            return None if self._addresses.is_of_earlier_release(node_id) else self._of_broker(node_id)
+            return self._of_broker(node_id)
         if lane not in (REPLICATION, PROBE):
             return self._of_controller(node_id)
-        if (lane == PROBE and self._addresses.is_voter(node_id)) or self._addresses.is_of_earlier_release(node_id):
+        if lane == PROBE and self._addresses.is_voter(node_id):
             found = self._of_controller(node_id) or self._of_broker(node_id)
         else:
             found = self._of_broker(node_id)
@@ -101,18 +87,6 @@ class PeerAccess:
     def _of_broker(self, node_id: int) -> PeerEndpoint | None:
         found = self._addresses.of_broker(node_id)
         return None if found is None or self._brokers is None else PeerEndpoint(found.host, found.port, self._brokers)
-
-
-def _may_replicate(settings: Settings, principal: str, acls: Collection[AccessControlEntry]) -> bool:
-    """From some host: the address that other brokers see is not known here."""
-    index = settings.authorizer()
-    if index is None:
-        return True
-    for acl in acls:
-        index.add(acl)
-    hosts = {"127.0.0.1", *(acl.host.partition("/")[0] for acl in acls)}
-    action = AclOperation.CLUSTER_ACTION, AclResource.CLUSTER, CLUSTER_NAME
-    return any(index.decide(principal, host, *action).allowed for host in hosts)
 
 
 def _principal(own: ListenerSettings, access: Access) -> str | None:

@@ -195,7 +195,6 @@ def check(
     """The settings of one node and those given by the operator, checked. Raises LogctlError."""
     wanted = with_client_listener(entries(folder, layout, member) + list(given))
     texts = {entry.name: entry.text for entry in wanted}
-    node_identity.check_running_nodes(folder, texts)
     added = between_nodes(texts, lambda: node_identity.password(folder))
     wanted += [ConfigFileEntry(name, text, _PLACE) for name, text in added.items() if texts.get(name) != text]
     check_log_dirs(Settings.of(wanted), local_nodes.log_dir_of(folder, member.node_id))

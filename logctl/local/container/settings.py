@@ -192,7 +192,7 @@ def _default_log_dirs(entries: Sequence[ConfigFileEntry], root: Path) -> dict[st
         return {"log.dirs": str(volumes.default_log_dir(root, fallback, metadata_dir))}
     folder = root / fallback[1:]
     if named.place.startswith(BITNAMI_PREFIX) and str(folder) not in named.text and volumes.has_data(folder):
-        raise UsageError(  # release 0.4 ignored this variable
+        raise UsageError(
             f"{named.place} names another log directory than {folder}, which holds a node's data",
             "set KAFKA_LOG_DIRS to the folder whose data you want",
         )

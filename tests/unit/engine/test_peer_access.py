@@ -6,7 +6,6 @@ import pytest
 from integration.engine.test_listeners import settings
 
 from logctl.engine.broker.metadata.node_addresses import Addresses, InterBrokerListener
-from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION
 from logctl.engine.controller.image import BrokerRegistration, RegisteredEndpoint
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.network.peers import PROBE
@@ -18,7 +17,7 @@ BROKER_PORT, VOTER_PORT, PORT_OF_REMOVED_NODE = 4092, 4093, 3093
 @pytest.mark.parametrize(("is_voter", "port"), [(True, VOTER_PORT), (False, BROKER_PORT)])
 def test_a_broker_is_not_probed_at_the_address_of_a_removed_node_with_its_id(is_voter, port):
     endpoint = RegisteredEndpoint("PLAINTEXT", "127.0.0.1", BROKER_PORT, 0)
-    broker = BrokerRegistration(4, 9, b"", (endpoint,), {KRAFT_VERSION: (0, 1)})
+    broker = BrokerRegistration(4, 9, b"", (endpoint,), {})
     removed = SimpleNamespace(end_points=[VoterEndpoint("CONTROLLER", "127.0.0.1", PORT_OF_REMOVED_NODE)])
     voters = {4: SimpleNamespace(addresses=[VoterEndpoint("CONTROLLER", "127.0.0.1", VOTER_PORT)])} if is_voter else {}
     metadata = SimpleNamespace(
@@ -29,5 +28,5 @@ def test_a_broker_is_not_probed_at_the_address_of_a_removed_node_with_its_id(is_
     own = settings(
         listeners="PLAINTEXT://127.0.0.1:1092,CONTROLLER://127.0.0.1:1093", controller_listener_names="CONTROLLER"
     )
-    addresses = Addresses(metadata, inter_broker=InterBrokerListener("PLAINTEXT", 0, "PLAINTEXT"))
+    addresses = Addresses(metadata, inter_broker=InterBrokerListener("PLAINTEXT", 0))
     assert PeerAccess(own, addresses, print).find(4, PROBE).port == port

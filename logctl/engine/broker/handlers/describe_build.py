@@ -4,8 +4,8 @@ An API of logctl; Apache Kafka has no such request, and its clients ignore the k
 listener, so a broker passes the request on to the voter that it names. The answer is then UNSUPPORTED_VERSION if that
 voter lacks the API, and BROKER_NOT_AVAILABLE if it does not respond or is no voter.
 
-With a tagged field, which earlier releases ignore, the response also has the totals of this node's load. A node without
-a metrics endpoint times its requests only until 30 to 60 seconds after the last such request.
+With a tagged field, the response also has the totals of this node's load. A node without a metrics endpoint
+times its requests only until 30 to 60 seconds after the last such request.
 """
 
 from __future__ import annotations

@@ -36,7 +36,6 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.fetch_sessions import CachedPartition, Read, SessionlessFetchContext
 from logctl.engine.broker.metadata.loader import TOPIC_ID as METADATA_TOPIC_ID
-from logctl.engine.broker.metadata.node_addresses import replicates_at_controller
 from logctl.engine.broker.partition_lookup import leader_of, replica_of, topic_name
 from logctl.engine.broker.partitions.aborted_transactions import aborted_transactions
 from logctl.engine.broker.partitions.file_range import FileRange
@@ -124,9 +123,7 @@ def _follower_error(broker: Broker, request: Request[FetchRequest]) -> int:
         return errors.TOPIC_AUTHORIZATION_FAILED
     state = request.body.replica_state
     registered = broker.metadata.image.brokers.get(state.replica_id)
-    if registered is None or registered.epoch != state.replica_epoch:
-        return errors.NOT_LEADER_OR_FOLLOWER
-    if request.peer.at_controller and not replicates_at_controller(registered):
+    if request.peer.at_controller or registered is None or registered.epoch != state.replica_epoch:
         return errors.NOT_LEADER_OR_FOLLOWER
     return errors.NONE
 

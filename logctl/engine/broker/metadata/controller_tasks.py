@@ -27,7 +27,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.metadata.leader_watch import LeaderWatch
 from logctl.engine.broker.metadata.log_elections import LogElections
-from logctl.engine.broker.metadata.node_addresses import replicates_at_controller
 from logctl.engine.broker.metadata.stall_reports import StallReports
 from logctl.engine.controller.brokers import fence_broker
 from logctl.engine.controller.decision import Controller, Decision
@@ -271,7 +270,7 @@ class ControllerTasks:
 
 def _is_logctl(broker: BrokerRegistration) -> bool:
     """Brokers of Apache Kafka send too few heartbeats for a short session."""
-    return ENGINE_FEATURE in broker.features or replicates_at_controller(broker)
+    return ENGINE_FEATURE in broker.features
 
 
 def _fence(broker_id: int, unheard: frozenset[int], controller: Controller) -> Decision[Any]:

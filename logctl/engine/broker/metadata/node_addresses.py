@@ -4,8 +4,7 @@ Requests to a controller go to its controller listener. The newest of these sour
 log, those in the settings (controller.quorum.voters), the leader's address in responses of other nodes, registrations
 of controllers.
 
-Followers fetch from the inter-broker listener in the leader's registration. Nodes of earlier releases replicate over
-the controller listener instead; a pair with such a node does so too, so that a cluster is upgraded node by node.
+Followers fetch from the inter-broker listener in the leader's registration.
 
 controller.quorum.bootstrap.servers has the addresses for finding an unknown quorum. They stand for nodes with ids of
 their own, below -1.
@@ -16,29 +15,20 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION
 from logctl.engine.quorum.voters import VoterEndpoint
 
 if TYPE_CHECKING:
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
-    from logctl.engine.controller.image import BrokerRegistration
 
 CANDIDATE: Final = -2
 _FIRST_SEED: Final = -3
 
 
 class InterBrokerListener(NamedTuple):
-    """`protocol`: the security protocol that this node connects with, numbered as in registrations. `earlier_name`: the
-    listener at which a broker of an earlier release serves followers, if that broker is no controller."""
+    """`protocol`: the security protocol that this node connects with, numbered as in registrations."""
 
     name: str
     protocol: int
-    earlier_name: str
-
-
-def replicates_at_controller(broker: BrokerRegistration) -> bool:
-    """Whether the broker is of an earlier release. Later releases and Apache Kafka register with kraft.version."""
-    return KRAFT_VERSION not in broker.features
 
 
 class Addresses:
@@ -100,11 +90,8 @@ class Addresses:
         broker, own = self._metadata.image.brokers.get(node_id), self._inter_broker
         if broker is None or own is None:
             return None
-        if replicates_at_controller(broker):
-            found = broker.endpoint(own.earlier_name)
-        else:
-            alike = (endpoint for endpoint in broker.endpoints if endpoint.security_protocol == own.protocol)
-            found = broker.endpoint(own.name) or next(alike, None)
+        alike = (endpoint for endpoint in broker.endpoints if endpoint.security_protocol == own.protocol)
+        found = broker.endpoint(own.name) or next(alike, None)
         return None if found is None else VoterEndpoint(found.name, found.host, found.port)
 
     def of_any_listener(self, node_id: int, preferred_name: str) -> VoterEndpoint | None:
@@ -115,10 +102,6 @@ class Addresses:
 
     def is_voter(self, node_id: int) -> bool:
         return node_id in self._metadata.voters.voters.ids
-
-    def is_of_earlier_release(self, node_id: int) -> bool:
-        broker = self._metadata.image.brokers.get(node_id)
-        return broker is not None and replicates_at_controller(broker)
 
     def learn(self, node_id: int, host: str, port: int) -> None:
         """Another node says where this one is."""

@@ -5,5 +5,4 @@
 - Truncating a log also truncates its copy that is moving to another directory.
 - A follower reports its log start offset only once that is on disk, because DeleteRecords waits for the report.
 - A fetch response can arrive for a replica that was removed in the same tick.
-- A registration without `kraft.version` comes from an earlier release, which replicates over the controller listener.
 """

@@ -3,8 +3,7 @@
 Being in sync says nothing about old records, and an emptied replica cannot copy past a damaged batch of its leader. So
 the broker asks each other in-sync replica for a scrub (CheckReplica), and gives up its own at the first that has ended
 without damage. A broker that knows of damage in its replica never answers yes, so two replicas cannot be given up in
-favour of each other. A broker without that API (Apache Kafka, an older logctl) counts as sound; a broker that does not
-respond does not.
+favour of each other. A broker without that API (Apache Kafka) counts as sound; a broker that does not respond does not.
 """
 
 from __future__ import annotations

@@ -20,7 +20,6 @@ from logctl.admin.remote.node_settings import (
     missing_protections,
     missing_text,
     new_settings,
-    with_listener_for_old_nodes,
 )
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
@@ -72,14 +71,6 @@ def test_fixed_voters_take_brokers_only() -> None:
         fixed.check_roles(host(2), BOTH)
     with pytest.raises(OperationFailed, match="node 1 is a quorum voter"):
         fixed.check_roles(host(1), ("broker",))
-
-
-def test_nodes_of_the_previous_release_find_a_listener_to_fetch_from() -> None:
-    settings = with_listener_for_old_nodes(host(4), new_settings(host(4), ["broker"], {}, secure=False))
-    assert settings["listeners"] == "PLAINTEXT://10.0.0.4:9092,INTERNAL://10.0.0.4:9093"
-    assert "inter.broker.listener.name" not in settings  # Apache Kafka would look for that listener on the voters
-    guarded = new_settings(host(4), ["broker"], {"authorizer.class.name": "a.B"}, secure=False)
-    assert with_listener_for_old_nodes(host(4), guarded) == guarded
 
 
 def test_a_new_role_adds_its_listener_and_keeps_the_others() -> None:

@@ -9,7 +9,7 @@ from logctl.engine.controller.brokers import fence_broker, start_broker
 from logctl.engine.controller.configs import alter_configs
 from logctl.engine.controller.features import update_features
 from logctl.engine.controller.image import ResourceType
-from logctl.engine.controller.versions import ENGINE_FEATURE, ENGINE_LEVEL, MIN_ISR_FEATURE
+from logctl.engine.controller.versions import MIN_ISR_FEATURE
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages import incremental_alter_configs as alter
@@ -81,20 +81,6 @@ def test_every_broker_must_be_able_to_run_it(cluster: Cluster) -> None:
         update(cluster, ("metadata.version", 33, 1))
     with pytest.raises(WireError, match="broker 2 supports levels 0 to 0"):
         update(cluster, ("group.version", 1, 1))
-
-
-@pytest.mark.parametrize("feature", ["share.version", "streams.version"])
-def test_a_feature_that_an_older_logctl_registers_without_serving_waits_for_its_upgrade(feature: str) -> None:
-    cluster = Cluster(brokers=0)
-    cluster.take([FeatureLevelRecord(name="metadata.version", feature_level=33)])
-    of_apache = [*both(), Feature(feature, 0, 1)]
-    cluster.decide(start_broker, registration(1, features=of_apache))
-    cluster.decide(start_broker, registration(2, features=[*of_apache, Feature(ENGINE_FEATURE, 0, 1)]))
-    with pytest.raises(WireError, match="broker 2 runs an older logctl"):
-        update(cluster, (feature, 1, 1))
-    cluster.decide(start_broker, registration(2, features=[*of_apache, Feature(ENGINE_FEATURE, 0, ENGINE_LEVEL)]))
-    update(cluster, (feature, 1, 1))
-    assert cluster.image.features[feature] == 1
 
 
 ELIGIBLE = "eligible.leader.replicas.version"
