@@ -11,7 +11,6 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.services.mirror.admin.account_listing import AccountCounts, AccountSummary, ListedAccount, ListedAccountItem
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
-from logctl.services.mirror.model.instance_status import EARLIER_RELEASE
 
 _SHOWN_NAMES: Final = 20
 _SHOWN_ACLS: Final = 3
@@ -77,7 +76,6 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
         "has yet to read records that were deleted on the target, and would skip them there",
         "let the group read them on the source first",
     ),
-    AccountReason.EARLIER_RELEASE: EARLIER_RELEASE,
     AccountReason.NOT_YET: ("not found by the mirror's last check of the source", "`logctl mirror run` copies them"),
     (AccountReason.STOPPED, AccountKind.SUBJECT): (
         "conflicts with the target's registry",

@@ -28,24 +28,18 @@ from logctl.services.mirror.admin.partition_progress import (
     with_purges,
 )
 from logctl.services.mirror.model.control import ControlReader, MirrorControl, running_instances
-from logctl.services.mirror.model.instance_status import copies_as_0_4, earlier_release_problem, has_denied_extras
+from logctl.services.mirror.model.instance_status import copies_as_0_4, has_denied_extras
 from logctl.services.mirror.model.offset_map import OffsetTranslator
 from logctl.services.mirror.model.progress import PartitionStop, StopCause
 from logctl.services.mirror.model.source_history import SourceHistory
 
 _POLL_S: Final = 0.25
 _WITHOUT_SOURCE: Final = "to fail over without the uncopied records, run `logctl mirror failover --source-lost`"
-_FOLLOW_HINT: Final = (
+FOLLOW_HINT: Final = (
     "wait for the mirror's next check of the source cluster (at the start of `logctl mirror run`, then every "
     "--topic-interval), and repeat the failover; `logctl mirror status` shows the mirror's problems"
 )
 _WITHOUT_SCHEMAS: Final = "to fail over without copying the schemas, first run the mirror without --schemas"
-
-
-def follow_hint(control: MirrorControl) -> str:
-    """Return the remedy for a mirror that has not followed a change of the source."""
-    earlier = earlier_release_problem(control.instances.values(), now_ms())
-    return _FOLLOW_HINT if earlier is None else f"{earlier.problem}; {earlier.advice}, and repeat the failover"
 
 
 class FailoverRefused(OperationFailed):
@@ -120,7 +114,7 @@ class CatchUp:
             for partition, bounds in logs.bounds.items()
             if (start := bounds.copy_start(positions.get(partition))) < bounds.stable
         }
-        pending, hint = self._check_copies(positions, logs.bounds, deadline), follow_hint(control)
+        pending, hint = self._check_copies(positions, logs.bounds, deadline), FOLLOW_HINT
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
             pending = f"partition {place_text(behind)} has records that are not copied to the target cluster"
             hint = "run `logctl mirror status` to see the mirror's lag"

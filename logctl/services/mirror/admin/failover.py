@@ -19,7 +19,7 @@ from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.services.mirror.admin.account import mirror_account
 from logctl.services.mirror.admin.account_report import account_lines, account_warnings, named_items
-from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused, follow_hint
+from logctl.services.mirror.admin.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, kept_source, read_mirror
 from logctl.services.mirror.admin.group_handover import handover_plans
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
@@ -55,7 +55,7 @@ from logctl.services.mirror.model.acls import narrowed_acls
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import unmoved_groups
 from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
-from logctl.services.mirror.model.instance_status import copies_as_0_4, has_denied_extras
+from logctl.services.mirror.model.instance_status import copies_as_0_4, has_denied_extras, refuse_old_instances
 
 _QUIET_PERIOD: Final = "2s"
 
@@ -103,6 +103,8 @@ class FailOverMirror(NamedTuple):
             plan = self._late_decision(session, mirror)
             return PlannedMirrorChange(plan._replace(title=title, notes=() if plan.steps else (note,)))
         is_source_lost = self.is_source_lost or phase.is_source_lost
+        if stage is FailoverStage.ACTIVE and not is_source_lost:
+            refuse_old_instances(mirror.control.instances.values(), now_ms())
         arguments: FailoverArguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
         reading = None if is_source_lost else source_for_failover(session, mirror.definition, self.source)
         source = None if reading is None else reading.cluster
@@ -116,7 +118,7 @@ class FailOverMirror(NamedTuple):
             catch_up = CatchUp(reading, session, mirror)
             warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control, with_groups=False)]
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
-                raise catch_up.refusal(changed, follow_hint(mirror.control))
+                raise catch_up.refusal(changed, FOLLOW_HINT)
             mirror = read_mirror(target, name, deadline)
         if stage is FailoverStage.ACTIVE:
             from logctl.services.mirror.admin.record_schemas import schema_warnings

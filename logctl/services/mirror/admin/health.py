@@ -127,8 +127,6 @@ def _finding(name: str, sentence: str, hint: str, code: MirrorCode = MirrorCode.
 
 def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], time_ms: int) -> list[HealthFinding]:
     """Of a mirror that has not failed over. `retention_ms`: by source topic. Pure."""
-    from logctl.services.mirror.model.instance_status import earlier_release_problem
-
     name = control.name
     running = [status for status in control.instances.values() if status.is_running(time_ms)]
     findings = [] if running else [_not_running(name, control.instances.values(), time_ms)]
@@ -142,8 +140,6 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
     findings += _delay_findings(name, _delays_ms(control, time_ms), retention_ms)
     findings += [*_left_behind_findings(control), *_deletion_findings(control)]
     problems = dict.fromkeys(problem for status in running for problem in status.problems)
-    if earlier := earlier_release_problem(running, time_ms):
-        findings.append(_finding(name, earlier.problem, earlier.advice)._replace(severity=FindingSeverity.INFO))
     return findings + [_finding(name, f"{area}: {problem}", advice) for area, problem, advice in problems]
 
 

@@ -40,7 +40,7 @@ class ListedMirror(TypedDict):
     left_behind: Annotated[
         int | None,
         "number of selected topics and groups with records or offsets that the mirror does not copy, by its stored "
-        "account; null if the mirror has stored no account, or runs an earlier release",
+        "account; null if the mirror has stored no account",
     ]
     undecided: Annotated[list[str], "the values of --leave that `mirror failover` needs, by the stored account"]
     access_left_behind: Annotated[

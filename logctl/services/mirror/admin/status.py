@@ -51,7 +51,7 @@ from logctl.services.mirror.model.account import AccountClass, AccountKind, Acco
 from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.copy_settings import CopySettings
-from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus, earlier_release_problem
+from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus
 from logctl.services.mirror.model.mirror_maker_records import unwritten_notes
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
@@ -262,8 +262,7 @@ def mirror_problems(control: MirrorControl, *, with_groups: bool = True) -> list
         return [] if stage is FailoverStage.COMPLETE else [incomplete]
     problems = [f"the {status.away} cluster does not answer" for status in running if status.away]
     reports = [report for report in _reported_problems(control) if with_groups or report.area != "groups"]
-    reported = filter(None, (*reports, earlier_release_problem(running, now_ms())))
-    problems += ["; ".join(filter(None, (one.problem, one.advice))) for one in reported]
+    problems += ["; ".join(filter(None, (one.problem, one.advice))) for one in reports]
     return list(dict.fromkeys(problems))
 
 
@@ -303,7 +302,7 @@ def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
     (name, definition, control), rows, running = figures.mirror, figures.rows(), figures.running
     current = _with_source(rows) if figures.state == "running" else []
     account = mirror_account(session, figures.mirror, None)
-    is_known = account.stored_ms is not None and earlier_release_problem(running, now_ms()) is None
+    is_known = account.stored_ms is not None
     return {
         "name": name,
         "source": definition.source,

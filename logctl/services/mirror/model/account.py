@@ -63,7 +63,6 @@ class AccountReason(StrEnum):
     AT_FAILOVER = "at_failover"
 
     NOT_YET = "not_yet"
-    EARLIER_RELEASE = "earlier_release"
     STOPPED = "stopped"
     NOT_MOVED = "not_moved"
     UNREADABLE = "unreadable"
@@ -77,7 +76,6 @@ _RULES: Final = (
 )
 _OUTSTANDING: Final = (
     AccountReason.NOT_YET,
-    AccountReason.EARLIER_RELEASE,
     AccountReason.STOPPED,
     AccountReason.NOT_MOVED,
     AccountReason.UNREADABLE,

@@ -7,7 +7,7 @@ from types import MappingProxyType
 
 from logctl.client.admin.group_states import has_members, listed_groups
 from logctl.client.admin.share_positions import group_obstacles
-from logctl.client.deadline import Deadline, now_ms
+from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.client.service_topics import RecognisedTopic
@@ -20,7 +20,6 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.deleted_copies import DeletedSpan, deleted_copies
 from logctl.services.mirror.model.failback import OppositeMirror, opposite_mirrors
 from logctl.services.mirror.model.group_records import group_records
-from logctl.services.mirror.model.instance_status import earlier_release_problem
 from logctl.services.mirror.model.names import mirror_maker_topics
 from logctl.services.mirror.model.other_mirrors import copies_of_same_source
 from logctl.services.mirror.model.progress import StopCause
@@ -66,7 +65,6 @@ def read_account(
         group_obstacles=group_obstacles(target, kinds, on_target, deadline),
         moved_groups=control.phase.groups.keys(),
         is_failed_over=COMPLETE_KEY in control.records,
-        runs_earlier_release=earlier_release_problem(control.instances.values(), now_ms()) is not None,
         returned={name for mirror in opposite if mirror.definition.has_prefix for name in mirror.copies},
         deleted=_deleted(source, target, definition, control, deadline),
         left=left_items(control),

@@ -3,8 +3,8 @@
 account          the counts, and the items that reports name, for a source that is lost
 left/KIND/NAME   an item that `mirror failover --leave` has named; in force only once the mirror has failed over
 
-Release 0.4.0 refuses an account with a kind or a reason that it lacks. Such entries are in the fields `compared_items`,
-`settings_unlisted` and `settings_omitted`. `omitted` also counts the compared items, for the totals of that release.
+Settings, and items with a reason from the comparison of both clusters, are in the fields `compared_items`,
+`settings_unlisted` and `settings_omitted`. `omitted` also counts the compared items.
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ _ITEM: Final = StoredFields(
     "deleted_records is_by_retention other_mirror holds_schemas",
 )
 _COMPARED: Final = (AccountReason.DIFFERS, AccountReason.NARROWED, AccountReason.AT_FAILOVER)
+_FORMER_REASONS: Final[dict[str, str]] = {"earlier_release": AccountReason.NOT_YET}
 _SETTINGS: Final = AccountKind.SETTING, AccountClass.LEFT_BEHIND
 _MAX_ITEM_BYTES: Final = 256 << 10
 """The stored account has all counts, but names its items only up to this size."""
@@ -124,7 +125,7 @@ def _item(row: list[Any]) -> AccountItem:
     item = _ITEM.read(row)
     return item._replace(
         kind=AccountKind(item.kind),
-        reason=item.reason and AccountReason(item.reason),
+        reason=item.reason and AccountReason(_FORMER_REASONS.get(item.reason, item.reason)),
         uncopied_topics=tuple(item.uncopied_topics),
         next_reason=item.next_reason and AccountReason(item.next_reason),
     )

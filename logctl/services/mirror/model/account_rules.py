@@ -57,7 +57,6 @@ class MirrorCoverage:
     group_obstacles: Mapping[str, str] = field(default_factory=dict)
     moved_groups: Collection[str] = ()
     is_failed_over: bool = False
-    runs_earlier_release: bool = False
     returned: Collection[str] = ()
     registry_topics: Collection[str] = ()
     deleted: Mapping[TopicPartition, DeletedSpan] = field(default_factory=dict)
@@ -136,8 +135,7 @@ def topic_item(definition: MirrorDefinition, name: str, holds: bool | None, cove
         return item._replace(reason=reason, detail=sentence, is_selected=reason is not AccountReason.LOOP)
     if name in coverage.topics:
         return item
-    is_skipped = coverage.runs_earlier_release and not coverage.is_failed_over
-    return item._replace(reason=AccountReason.EARLIER_RELEASE if is_skipped else coverage.reason_of_new_item)
+    return item._replace(reason=coverage.reason_of_new_item)
 
 
 def _with_other_mirror(item: AccountItem, mirror: str) -> AccountItem:

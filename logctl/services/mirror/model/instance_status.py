@@ -11,7 +11,9 @@ from itertools import count
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl import __version__
 from logctl.client.positions import TopicPartition
+from logctl.common.releases import UNKNOWN_OLD_RELEASE, refuse_old_peers
 from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.control_json import decode, encode, from_fields, stop_from_json, stop_to_json
 from logctl.services.mirror.model.progress import PartitionStop
@@ -22,10 +24,6 @@ _MAX_TEXT: Final = 600
 """With these limits a record stays below 1 MB."""
 _RECENT_MS: Final = 10_000
 _MIN_SILENCE_MS: Final = 15_000
-EARLIER_RELEASE: Final = (
-    "an instance of the mirror runs an earlier release, which skips some topics by their names and stores no account",
-    "restart `logctl mirror run` with this release",
-)
 DENIED_EXTRA: Final = "schema-extras"
 """The area of a denied write that no copied record needs: a subject of another topic, or a setting other than a
 subject's level. Such a problem is only a warning, so the status has `has_denied_extras` in its place."""
@@ -54,8 +52,7 @@ _PROBLEM: Final = StoredFields(MirrorProblem, "area problem advice")
 
 class InstanceStatus(NamedTuple):
     """`state`: running or stopped. `interval_ms`: between two statuses. `away`: source or target, if that cluster does
-    not answer. `records` and `size_bytes` count from the start of the instance. `keeps_account` is false for an
-    instance of release 0.3."""
+    not answer. `records` and `size_bytes` count from the start of the instance."""
 
     instance: str
     updated_ms: int
@@ -70,27 +67,25 @@ class InstanceStatus(NamedTuple):
     away: str | None = None
     problems: tuple[MirrorProblem, ...] = ()
     partitions: Mapping[TopicPartition, PartitionStatus] = MappingProxyType({})
-    keeps_account: bool = True
     schemas_checked_ms: int | None = None
     """When the instance began its last complete comparison of the schema registries."""
     copies_whole_registry: bool = True
     """False up to release 0.4.0."""
     has_denied_extras: bool = False
+    release: str = __version__
 
     def is_running(self, now_ms: int) -> bool:
         """By the clock. `running_instances` in control.py asks the group instead."""
         return self.state == "running" and now_ms - self.updated_ms < max(_MIN_SILENCE_MS, 3 * self.interval_ms)
 
 
-def earlier_release_problem(instances: Iterable[InstanceStatus], now_ms: int) -> MirrorProblem | None:
-    """Return the problem of running instances that store no account."""
-    if not any(status.is_running(now_ms) and not status.keeps_account for status in instances):
-        return None
-    return MirrorProblem("instance", *EARLIER_RELEASE)
+def refuse_old_instances(instances: Iterable[InstanceStatus], now_ms: int) -> None:
+    """Raise OldPeer if a running instance is older than the previous release."""
+    refuse_old_peers({f"mirror instance {one.instance}": one.release for one in instances if one.is_running(now_ms)})
 
 
 def copies_as_0_4(instances: Collection[InstanceStatus], now_ms: int) -> bool:
-    """Whether the mirror runs, or ran last, as release 0.4.0 or earlier. Such a mirror copies no ACLs of transactional
+    """Whether the mirror ran last as release 0.4.0 or earlier. Such a mirror copies no ACLs of transactional
     ids, no subjects of other topics, and of the registry's settings only the subjects' levels."""
     return not all(status.copies_whole_registry for status in _running_or_latest(instances, now_ms))
 
@@ -120,6 +115,7 @@ def status_records(status: InstanceStatus) -> dict[str, bytes]:
         problems.append(["instance", omitted, "find all of the mirror's problems in the log of `logctl mirror run`"])
     seen_ms = min((time_ms for time_ms in times if time_ms >= recent_ms), default=None)
     head = status._asdict() | {"problems": problems, "partitions": len(records), "seen_ms": seen_ms}
+    head["keeps_account"] = True  # release 0.8.0 takes an instance without this field for outdated
     return records | {f"instance/{status.instance}": encode(head)}
 
 
@@ -150,5 +146,7 @@ def _parse_instance(head: dict[str, Any], records: Mapping[str, bytes]) -> Insta
                 source_end=end, seen_ms=seen_ms, oldest_uncopied_ms=oldest_ms, stop=stop and stop_from_json(stop)
             )
     problems = tuple(map(_PROBLEM.read, head["problems"]))
-    earlier = {"keeps_account": False, "copies_whole_registry": False}
+    # A status without a release is the same from 0.5.0 to 0.8.0.
+    release = "0.8.0" if "copies_whole_registry" in head else UNKNOWN_OLD_RELEASE
+    earlier = {"release": release, "copies_whole_registry": False}
     return from_fields(InstanceStatus, earlier | head | {"problems": problems, "partitions": partitions})

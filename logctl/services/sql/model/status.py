@@ -9,6 +9,9 @@ from __future__ import annotations
 import json
 from typing import Final, Literal, NamedTuple, get_args
 
+from logctl import __version__
+from logctl.common.releases import UNKNOWN_OLD_RELEASE
+
 STATUS_TOPIC: Final = "_logctl_sql_status"
 ELECTION_GROUP: Final = "logctl-sql"
 """The only member of this group is the instance that runs the queries."""
@@ -20,12 +23,8 @@ BROKER_TIME: Final = {"message.timestamp.type": "LogAppendTime"}
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
 GROUP_PREFIX: Final = "logctl-sql-"
-EARLIER_SERVICE: Final = (
-    "the SQL service is of an earlier release, which cannot run the queries that this logctl defines"
-)
-UPGRADE_SERVICE: Final = "upgrade logctl for every instance of the SQL service, and restart the instances"
-INHERITS_STATE: Final = "inherits_state"
-"""A field of each status record, which services before release 0.8.0 lack."""
+_INHERITS_STATE: Final = "inherits_state"
+"""A field of each status record. Release 0.8.0 requires it, and is recognised by it."""
 _VERSION: Final = 1
 
 QueryState = Literal["starting", "rebuilding", "running", "waiting", "paused", "failed", "stopped"]
@@ -106,7 +105,14 @@ class QueryStatus(NamedTuple):
 
 def status_record(status: QueryStatus) -> tuple[bytes, bytes]:
     """Key and value."""
-    return status.id.encode(), json.dumps({"version": _VERSION, INHERITS_STATE: True, **status._asdict()}).encode()
+    fields = {"version": _VERSION, "release": __version__, _INHERITS_STATE: True, **status._asdict()}
+    return status.id.encode(), json.dumps(fields).encode()
+
+
+def release_in_status(value: bytes) -> str:
+    """Return the release of the service that wrote a valid status record."""
+    fields = json.loads(value)
+    return str(fields.get("release") or ("0.8.0" if _INHERITS_STATE in fields else UNKNOWN_OLD_RELEASE))
 
 
 def parse_status(value: bytes | None) -> QueryStatus | None:

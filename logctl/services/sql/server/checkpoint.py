@@ -41,7 +41,7 @@ _REASON_CHARACTERS: Final = 240
 """Offset metadata may have 4,096 bytes by default, and JSON takes up to 6 for a character."""
 _FINGERPRINT: Final = StoredFields(StateFingerprint, "table_rows joined_rows")
 _LATER_TOTALS: Final = ("ungrouped", "mistimed", "last_drop_ms")
-"""Stored beside `totals`, where release 0.4.0 accepts no unknown field."""
+"""The totals that are stored beside the field `totals`, not in it."""
 
 
 class PartitionProgress(NamedTuple):

@@ -330,18 +330,21 @@ def test_waves_account_for_each_other_and_each_cause_is_the_true_one(pair: Clust
     assert "cluster: 0 records" in target.logctl("mirror", "status", "first").err
 
 
-def test_an_instance_of_an_earlier_release_is_to_be_restarted(pair: ClusterPair) -> None:
+def test_a_failover_that_would_wait_for_an_instance_of_an_older_release_is_refused(pair: ClusterPair) -> None:
+    def report_without(*fields: str) -> None:
+        status = decode(status_records(InstanceStatus("earlier", now_ms(), interval_ms=600_000))["instance/earlier"])
+        value = encode({name: status[name] for name in status.keys() - set(fields)})
+        with pair.target.cluster() as cluster:
+            ControlWriter(cluster, "old").write([("instance/earlier", value)], Deadline(PATIENCE_S))
+
     pair.source.create("orders")
     pair.run_once("--mirror", "old")
-    pair.source.create("device.heartbeats")
-    pair.source.fill("device.heartbeats", 1)
-    status = decode(status_records(InstanceStatus("earlier", now_ms(), interval_ms=600_000))["instance/earlier"])
-    status.pop("keeps_account", None)
-    with pair.target.cluster() as cluster:
-        ControlWriter(cluster, "old").write([("instance/earlier", encode(status))], Deadline(PATIENCE_S))
-    assert "restart" in account_items(pair)["topic:device.heartbeats"]["advice"]
-    assert pair.target.logctl("mirror", "list").out.split()[-1] == "unknown"
-    assert "restart" in run_command("mirror", "failover", "--to", pair.target.address, *QUIET, "--timeout", "6s").err
+    report_without("release")  # the previous release
+    pair.target.logctl("mirror", "failover", "--dry-run")
+    report_without("release", "copies_whole_registry")
+    assert "mirror instance earlier" in pair.target.logctl("mirror", "failover", *QUIET, code=5).err
+    assert not pair.target.control("old").phase.is_failed_over
+    pair.target.logctl("mirror", "failover", "--source-lost", "--dry-run")
 
 
 def test_the_stored_account_follows_the_first_rounds_and_each_change(pair: ClusterPair, tmp_path: Path) -> None:
@@ -477,7 +480,7 @@ def test_a_failover_names_what_a_mirror_of_release_0_4_does_not_copy(pair: Clust
         failover = ("failover", "--leave", "topic:_schemas", *QUIET)
         [(key, value)] = status_records(InstanceStatus("earlier", now_ms(), "stopped")).items()
         status = decode(value)
-        del status["copies_whole_registry"]
+        del status["copies_whole_registry"], status["release"]
         with pair.target.cluster() as cluster:
             ControlWriter(cluster, "old").write([(key, encode(status))], Deadline(PATIENCE_S))
         assert "--leave topic:_schemas" in mirror_to_new("failover", *QUIET, code=1).err

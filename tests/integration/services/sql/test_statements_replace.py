@@ -208,13 +208,13 @@ def test_results_that_expire_on_arrival_are_named_and_an_idle_query_is_not(opera
     assert "writes results that expire on arrival" in json.dumps(operator.health(code=1))
 
 
-def test_a_service_of_an_earlier_release_is_named(operator) -> None:
+def test_no_query_is_replaced_while_a_service_of_an_older_release_runs(operator) -> None:
     operator.apply(ORDERS, TOTALS)
     operator.report("TOTALS", "running")
-    problem = "the record has format version 3, but this logctl reads up to 2"
-    status = {"version": 1, "id": operator.query("TOTALS").id, "state": "failed", "problem": problem}
+    status = {"version": 1, "id": operator.query("TOTALS").id, "state": "running"}
     flags = "--key-separator", "|"
     operator.run("record", "produce", STATUS_TOPIC, *flags, stdin=f"{status['id']}|{json.dumps(status)}")
-    assert "earlier release" in operator.listed()[0]["problem"]
-    assert "earlier release" in operator.apply(LARGE).err
-    assert "earlier release" in operator.sql(script(WITHOUT_TEST), "-y", code=1).err
+    before = operator.query("TOTALS")
+    operator.apply(LARGE)
+    assert "the SQL service" in operator.sql(script(WITHOUT_TEST), "-y", code=5).err
+    assert operator.query("TOTALS") == before

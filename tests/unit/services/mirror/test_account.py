@@ -159,6 +159,14 @@ def stored(account: SourceAccount, time_ms: int = 5) -> MirrorControl:
     return MirrorControl("old", dict(account_entries(MirrorControl("old", {}), account, time_ms)))
 
 
+def test_the_stored_reason_earlier_release_is_read_as_not_yet() -> None:
+    account = SourceAccount((AccountItem(AccountKind.TOPIC, "late", AccountReason.NOT_YET, holds_data=True),))
+    [(key, value)] = account_entries(MirrorControl("old", {}), account, 5)
+    assert value.count(b'"not_yet"') == 1
+    stored = stored_account(MirrorControl("old", {key: value.replace(b'"not_yet"', b'"earlier_release"')}))
+    assert stored.items == account.items
+
+
 def test_a_stored_account_has_the_same_counts_and_names_and_is_written_once() -> None:
     for seed in range(200):
         account = world(seed).account

@@ -22,13 +22,10 @@ from logctl.services.mirror.model.account import SourceAccount
 from logctl.services.mirror.model.control import MirrorControl
 
 
-@pytest.mark.parametrize(
-    ("stored_ms", "problem", "count"),
-    [(1, None, 0), (None, None, None), (1, Mock(problem="an earlier release", advice=""), None)],
-)
-def test_the_list_claims_that_nothing_is_left_behind_only_by_a_current_account(monkeypatch, stored_ms, problem, count):
+@pytest.mark.parametrize(("stored_ms", "count"), [(1, 0), (None, None)])
+def test_the_list_claims_that_nothing_is_left_behind_only_by_a_stored_account(monkeypatch, stored_ms, count):
     account = SourceAccount(())._replace(stored_ms=stored_ms)
-    fix_results(monkeypatch, status, mirror_account=account, earlier_release_problem=problem, account_lines=[])
+    fix_results(monkeypatch, status, mirror_account=account, account_lines=[])
     figures = SimpleNamespace(mirror=("dr", Mock(), MirrorControl("dr", {})), rows=list, running=[], state="running")
     listed = status._listed(None, figures)
     assert (listed["left_behind"], listed["access_left_behind"]) == (count, count)

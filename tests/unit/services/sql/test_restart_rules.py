@@ -1,5 +1,6 @@
 """Where a restarted query continues, and when it takes the state of its predecessor over."""
 
+import json
 from functools import reduce
 from types import SimpleNamespace
 
@@ -13,6 +14,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.common.releases import OldPeer
 from logctl.services.sql.admin.definitions import control, new_queries, state_transfer, store
 from logctl.services.sql.admin.queries import mirror_advice, positions
 from logctl.services.sql.model.continuous.changelog import ChangelogSpan
@@ -26,7 +28,7 @@ from logctl.services.sql.model.definitions import (
 )
 from logctl.services.sql.model.input_history import InputHistory
 from logctl.services.sql.model.saved_state import digest_seed, next_digest
-from logctl.services.sql.model.status import INHERITS_STATE, QueryStatus, status_record
+from logctl.services.sql.model.status import QueryStatus, status_record
 from logctl.services.sql.server import changelog_topic, query_run, supervisor
 from logctl.services.sql.server.changelog_topic import ChangelogTopic
 from logctl.services.sql.server.checkpoint import QueryCheckpoint
@@ -51,8 +53,8 @@ def restart(monkeypatch):
         replaced=(),
         mirrors=(),
         checkpoint=CHECKPOINT,
-        is_service_old=False,
         changelog_on=("here",),
+        statuses=(),
     ):
         topics = {name: listed_topic(name, 2 if name in replaced else 1) for _, name in old.topic_rights}
         offsets = {} if committed is None else {(name, 0): committed for name in old.input_topics}
@@ -61,7 +63,7 @@ def restart(monkeypatch):
             monkeypatch, new_queries, ranges={(name, 0): Range(2, 10) for name in topics}, record_ranges=[(2, 10)]
         )
         fix_results(monkeypatch, new_queries, refuse_copy_under_masks=None, service_warnings=[])
-        fix_results(monkeypatch, new_queries, has_earlier_reporter=is_service_old)
+        fix_results(monkeypatch, store, committed_records=statuses)
         fix_results(monkeypatch, control, read_definitions=definitions_of(old), read_statuses={}, grant_plan=Plan(""))
         fix_results(monkeypatch, control, refuse_author_without_rights=None, kept_sink_partitions=(1, []))
         fix_results(monkeypatch, control, committed_offsets={old.id: offsets}, checkpoint_text=checkpoint)
@@ -132,7 +134,6 @@ def test_the_state_is_verified_before_the_old_query_ends(restart, mirrors, sourc
         pytest.param(TOTALS, "state", {"checkpoint": ""}, id="no checkpoint"),
         pytest.param(TOTALS, "state", {"replaced": ["sales"], "committed": 11}, id="an offset behind the new end"),
         pytest.param(TOTALS, "state", {"replaced": ["sales"], "committed": None}, id="no offsets"),
-        pytest.param(TOTALS, "state", {"is_service_old": True}, id="an earlier service"),
     ],
 )
 def test_a_restart_that_would_lose_or_double_results_is_refused(restart, old, start, site):
@@ -239,23 +240,25 @@ def test_a_trimmed_input_has_lost_nothing_if_a_later_query_writes_all_of_it_agai
     assert ["are overwritten" in warning for warning in warnings] == [True] * count
 
 
-def test_a_stopped_or_deleted_status_shows_no_earlier_service(monkeypatch):
-    def is_earlier(*states):
-        values = (state and status_record(QueryStatus("Q", state, "instance", 0))[1] for state in states)
-        fix_results(monkeypatch, store, committed_records=[SimpleNamespace(value=value) for value in values])
-        return store.has_earlier_reporter(None, Deadline(1), "a later field")
-
-    assert [is_earlier(), is_earlier("stopped"), is_earlier("running", None)] == [False, False, True]
+def reported(*missing, state="running"):
+    fields = json.loads(status_record(QueryStatus("Q", state, "instance", 0))[1])
+    return SimpleNamespace(value=json.dumps({name: fields[name] for name in fields.keys() - set(missing)}).encode())
 
 
-def test_the_present_service_reports_that_it_can_inherit_a_state(monkeypatch):
-    def is_earlier(value):
-        fix_results(monkeypatch, store, committed_records=[SimpleNamespace(value=value)])
-        return store.has_earlier_reporter(None, Deadline(1), INHERITS_STATE)
+@pytest.mark.parametrize(
+    "statuses",
+    [[], [reported()], [reported("release")], [reported("release", "inherits_state", state="stopped")]],
+    ids=["none", "this release", "the previous release", "an older release that has stopped"],
+)
+def test_a_service_that_can_keep_a_state_is_not_refused(monkeypatch, statuses):
+    fix_results(monkeypatch, store, committed_records=statuses)
+    store.refuse_old_service(None, Deadline(1))
 
-    _, value = status_record(QueryStatus("Q", "running", "instance", 0))
-    assert not is_earlier(value)
-    assert is_earlier(value.replace(INHERITS_STATE.encode(), b"other"))
+
+def test_a_restart_with_state_is_refused_while_an_older_service_runs(restart):
+    with pytest.raises(OldPeer) as refusal:
+        restart(TOTALS, "state", statuses=[reported("release", "inherits_state"), SimpleNamespace(value=None)])
+    assert refusal.value.peers == ["the SQL service"]
 
 
 # -- the inherited changelog -------------------------------------------------------------------------------------------

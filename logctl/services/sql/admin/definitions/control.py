@@ -32,7 +32,7 @@ from logctl.services.sql.admin.definitions.plans import (
 )
 from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
 from logctl.services.sql.admin.definitions.state_transfer import WITHOUT_STATE, is_in_reach, transfer_plan
-from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
+from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses, refuse_old_service
 from logctl.services.sql.admin.queries.mirror_advice import MirroredQueries
 from logctl.services.sql.admin.queries.positions import checkpoint_text, committed_offsets, kept_sink_partitions
 from logctl.services.sql.admin.queries.recomputing import REPLAY_COST, input_histories
@@ -58,7 +58,6 @@ from logctl.services.sql.model.mirrored import (
     uncounted_inputs,
 )
 from logctl.services.sql.model.saved_state import can_replay, needs_state, replayed_state, saved_state
-from logctl.services.sql.model.status import INHERITS_STATE, UPGRADE_SERVICE
 
 
 class DropRelation(NamedTuple):
@@ -289,8 +288,7 @@ def _kept_state(
     problem = f"query {query.id} cannot restart with its state"
     if not needs_state(query):
         raise OperationFailed(f"query {query.id} has no state to keep", "restart the query with --from committed")
-    if new_queries.has_earlier_service(session, INHERITS_STATE):
-        raise OperationFailed(f"{problem}: the SQL service is of an earlier release", UPGRADE_SERVICE)
+    refuse_old_service(session.cluster, session.deadline)
     copied = mirrored.copied(query)
     is_lost = copied is not None and copied.mirror.phase.is_source_lost
     if copied and (copied.mirror.is_unfinished or (is_lost and not can_replay(query))):

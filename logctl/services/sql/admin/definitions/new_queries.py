@@ -16,13 +16,12 @@ from logctl.client.names import unknown_topics
 from logctl.client.positions import ranges
 from logctl.common.errors import AccessDenied, Declined, UsageError
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definitions.store import has_earlier_reporter, read_statuses
+from logctl.services.sql.admin.definitions.store import read_statuses
 from logctl.services.sql.admin.masking import masking_rules
 from logctl.services.sql.admin.queries.reads import START_SERVICE, describe_election
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.services.sql.model.ksql.rules import QUERY_VERSION
-from logctl.services.sql.model.status import EARLIER_SERVICE, STATUS_TOPIC, UPGRADE_SERVICE
+from logctl.services.sql.model.status import STATUS_TOPIC
 
 QueryStart = Literal["earliest", "latest", "committed", "state"]
 _NAME_IN_ID_MAX: Final = 40
@@ -106,20 +105,10 @@ def topic_ids(topics: Mapping[str, Topic]) -> dict[str, str]:
     return {name: topic.id_text for name, topic in topics.items() if any(topic.topic_id)}
 
 
-def has_earlier_service(session: Session, field: str = "ungrouped") -> bool:
-    """Return whether the SQL service is seen to be too old to report this field. A service without the default field
-    cannot run new queries. A service without queries is not seen."""
-    with suppress(AccessDenied):
-        return has_earlier_reporter(session.cluster, session.deadline, field)
-    return False
-
-
 def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> list[str]:
     """A warning if one of the queries needs the SQL service, and no instance that can run it is seen."""
     if all(query.engine != "logctl" for query in queries):
         return []
-    if any(query.version == QUERY_VERSION for query in queries) and has_earlier_service(session):
-        return [f"{EARLIER_SERVICE}: {UPGRADE_SERVICE}"]
     has_instance, failure = describe_election(session)
     if has_instance:
         return []

@@ -25,6 +25,7 @@ from logctl.services.sql.admin.definitions.rules import (
     refuse_users,
 )
 from logctl.services.sql.admin.definitions.schema_checks import check_subject
+from logctl.services.sql.admin.definitions.store import refuse_old_service
 from logctl.services.sql.admin.queries.rights import revoke_plan
 from logctl.services.sql.admin.registry_schemas import level_remedy
 from logctl.services.sql.model.continuous.plan import SqlRelation
@@ -32,7 +33,6 @@ from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition,
 from logctl.services.sql.model.evolution import continued_query
 from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, record_parts
 from logctl.services.sql.model.input_history import InputHistory, result_changes
-from logctl.services.sql.model.status import EARLIER_SERVICE, UPGRADE_SERVICE
 
 
 class Replacements:
@@ -68,8 +68,8 @@ class Replacements:
         if old_id is None:
             message = f"{label(old)} was declared over topic {old.topic}, whose records no query can compute again"
             raise OperationFailed(message, "give the query's result another name, or use INSERT INTO")
-        if new.engine == "logctl" and new_queries.has_earlier_service(self._session):
-            raise OperationFailed(EARLIER_SERVICE, UPGRADE_SERVICE)
+        if new.engine == "logctl":
+            refuse_old_service(self._session.cluster, self._session.deadline)
         topic = new_queries.find_topic(self._session, old.topic)
         if query is not None:
             del self._draft.queries[query.id]

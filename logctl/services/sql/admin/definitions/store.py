@@ -9,18 +9,26 @@ between, the write is refused and the writer begins again. So each write was dec
 
 from __future__ import annotations
 
-import json
 import random
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from typing import Final
 
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline, now_ms, wait_until
 from logctl.client.positions import BEGINNING, END, Position, PositionKind
 from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.common.releases import refuse_old_peers
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
-from logctl.services.sql.model.status import BROKER_TIME, STALE_AFTER_MS, STATUS_TOPIC, QueryStatus, parse_status
+from logctl.services.sql.model.status import (
+    BROKER_TIME,
+    STALE_AFTER_MS,
+    STATUS_TOPIC,
+    QueryStatus,
+    parse_status,
+    release_in_status,
+)
 from logctl.wire import errors
 from logctl.wire.records import Record
 
@@ -54,12 +62,15 @@ def read_statuses(cluster: Cluster, deadline: Deadline, since_ms: int | None = N
     }
 
 
-def has_earlier_reporter(cluster: Cluster, deadline: Deadline, field: str) -> bool:
-    """Return whether the newest status is from a running service of an earlier release, which lacks this field."""
+def refuse_old_service(cluster: Cluster, deadline: Deadline) -> None:
+    """Raise OldPeer if the newest status is from a running service that is older than the previous release. A service
+    without queries is not seen, and neither is one whose statuses the user may not read."""
     start = Position(PositionKind.TIME, now_ms() - STALE_AFTER_MS)
-    values = [record.value for record in committed_records(cluster, STATUS_TOPIC, deadline, start) if record.value]
-    status = parse_status(values[-1]) if values else None
-    return status is not None and status.state != "stopped" and field not in json.loads(values[-1])
+    with suppress(AccessDenied):
+        values = [record.value for record in committed_records(cluster, STATUS_TOPIC, deadline, start) if record.value]
+        status = parse_status(values[-1]) if values else None
+        if status is not None and status.state != "stopped":
+            refuse_old_peers({"the SQL service": release_in_status(values[-1])})
 
 
 def committed_records(

@@ -22,10 +22,8 @@ from logctl.services.sql.admin.queries.listing import DescribedQuery, ListedQuer
 from logctl.services.sql.admin.queries.positions import QueryPosition, query_positions
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules, plan_of
 from logctl.services.sql.model.status import (
-    EARLIER_SERVICE,
     ELECTION_GROUP,
     STALE_AFTER_MS,
-    UPGRADE_SERVICE,
     QueryStatus,
     skip_advice,
 )
@@ -175,8 +173,6 @@ def _unknown(error: LogctlError) -> QueryCondition:
 
 def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms: int) -> QueryCondition:
     """Pure. A failure stays visible after its service has gone."""
-    if status and f"the record has format version {query.version}," in (status.problem or ""):
-        status = status._replace(problem=EARLIER_SERVICE, advice=UPGRADE_SERVICE)
     if status is None or status.is_stale(now_ms):
         if query.is_paused:
             return QueryCondition("paused", status=status)
