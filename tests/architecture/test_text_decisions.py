@@ -53,7 +53,6 @@ STORED_TEXT = {
     "admin/topics/tier_status.py:advises_verify": "the hint in a DescribeTieredStorage response",
     "engine/simulation/machine.py:_log_event": "a simulated node's log, in which an internal fault fails the run",
     "services/backup/admin/restore.py:_may_concern": "the warnings that a backup point has stored",
-    "services/sql/admin/queries/reads.py:service_condition": "the status that an earlier release has stored",
 }
 """The functions that read a log or a served format, which has only the sentence."""
 REPETITIONS = {
