@@ -42,10 +42,7 @@ class LocalNode:
 
 def publish(node: LocalNode) -> None:
     """Write a node's description. The node does this itself, while it holds the lock."""
-    described = asdict(node)
-    if node.metrics_address is None:
-        del described["metrics_address"]  # earlier releases cannot read a description with this field
-    write_with_reserve(Path(node.log_dir) / DESCRIPTION, json.dumps(described))
+    write_with_reserve(Path(node.log_dir) / DESCRIPTION, json.dumps(asdict(node)))
 
 
 def withdraw(node: LocalNode) -> None:

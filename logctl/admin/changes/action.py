@@ -38,8 +38,6 @@ class ActionFacts:
     """A disruptive step makes clients skip records, lose the order of keys, or lose access."""
     explains_errors: bool = False
     """Each error includes its own hint, and so gets a line of its own."""
-    shared_name: str = ""
-    """The name in a shared journal, for a new kind: release 0.6.0 skips a plan with an action of an unknown kind."""
 
     def __call__[Arguments, Result: Outcomes | RunningAction](
         self, function: Callable[[Session, Arguments, bool], Result]

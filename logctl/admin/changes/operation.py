@@ -192,11 +192,9 @@ class Plan(NamedTuple):
     def document(self) -> dict[str, Any]:
         """Return the plan as a JSON document without secrets. `plan_files.py` reads the document to carry out the plan
         later."""
-        aims = dict(self.aims)  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
+        aims = dict(self.aims)  # the previous release refuses an unknown field of a plan, but not an unknown aim
         if (files := self.state_files) and (files.applied or files.forgotten or files.on_drift):
             aims["state_files"] = {"applied": files.applied, "forgotten": files.forgotten, "on_drift": files.on_drift}
-        if files:
-            aims.setdefault("adoptions", [])  # a field of release 0.6.0
         if files and files.chosen_reverts:
             aims["reverted_drift"] = list(files.chosen_reverts)
         if self.assessed_warnings:

@@ -38,7 +38,7 @@ def _effects(copy: RecordCopy, context: StepContext) -> Iterator[Effect]:
         yield Effect(Risk.DISRUPTIVE, resource=None if copy["source_cluster"] else Resource("group", copy["group"]))
 
 
-@action(COPY_ACTION, _effects, words="copy records", explains_errors=True, shared_name="log.copy")
+@action(COPY_ACTION, _effects, words="copy records", explains_errors=True)
 def copy_records(session: Session, arguments: RecordCopy, dry: bool) -> Outcomes | RunningAction:
     if dry:
         return {}

@@ -65,7 +65,6 @@ def _without_secrets(fields: dict[str, Any]) -> dict[str, Any]:
             for part in filter(_has_private_values, filter(None, (step, step["undo"]))):
                 names = join_names(f"{resource['kind']} {resource['name']}" for resource in step["about"])
                 part["sentence"] = f"{action_facts(part['action']).text} ({names or _WITHHELD})"
-                part["action"] = action_facts(part["action"]).shared_name or part["action"]
                 plan["warnings"] = plan["warnings"] and [_WITHHELD]  # any warning marks an undo as partial
     for holder in (fields, *fields.get("outcomes", ())):
         if error := holder.get("error"):

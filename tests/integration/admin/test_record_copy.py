@@ -276,7 +276,7 @@ def test_a_copy_to_another_cluster_loses_nothing_and_warns_of_schema_ids(site, t
         assert "foreign-schema-ids" not in other.consequences(words)
 
 
-def test_a_playbook_copies_and_the_shared_entry_has_a_released_kind_and_no_filter(site, tmp_path):
+def test_a_playbook_copies_and_the_shared_entry_has_the_action_and_no_filter(site, tmp_path):
     source = site.topic(numbered(10))
     copy = {"source": source, "target": f"{source}-new", "key": "key-3", "partitions": [0]}
     steps = [{"change": "topic create", "with": {"topics": [f"{source}-new"]}}, {"change": "record copy", "with": copy}]
@@ -284,7 +284,7 @@ def test_a_playbook_copies_and_the_shared_entry_has_a_released_kind_and_no_filte
     site(f"playbook run {tmp_path}/replay.yaml -y")
     assert site.values(f"{source}-new") == [3]
     entry = published({**[entry for entry in Journal().entries() if entry["event"] == "planned"][-1], "serial": ""})
-    assert entry["plan"]["steps"][0]["action"] == "log.copy"
+    assert entry["plan"]["steps"][0]["action"] == "copy.records"
     assert "key-3" not in json.dumps(entry)
 
 

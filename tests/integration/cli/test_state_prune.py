@@ -138,7 +138,6 @@ def test_a_saved_plan_prunes_and_reverts_the_chosen_drift(address, job, file, tm
     for name in declared:
         site.hotfix(name, {RETENTION: "200000"})
     plan = job.json("state", "plan", write(file, "saved", declared), *JOB[:3], "--revert-drift", "topic/a-saved")
-    assert plan["aims"]["adoptions"] == []
     (tmp_path / "plan.json").write_text(json.dumps(plan))
     job("state", "apply", "--plan", tmp_path / "plan.json", "-y")
     for _ in range(2):

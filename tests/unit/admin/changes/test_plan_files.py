@@ -160,5 +160,5 @@ def test_settings_that_were_written_as_numbers_are_the_text_that_was_written(nam
 def test_a_stored_plan_keeps_the_chosen_reverts_of_drift(monkeypatch: pytest.MonkeyPatch, reverts: Any) -> None:
     monkeypatch.setattr(plan_files, "state_file_owners", lambda _: ["team"])
     document = json.loads(json.dumps(Plan("apply", state_files=StateFiles(chosen_reverts=reverts)).document()))
-    assert ("reverted_drift" in document["aims"]) == bool(reverts)
+    assert document.get("aims") == ({"reverted_drift": list(reverts)} if reverts else None)
     assert plan_files.plan_from(document, "plan").state_files == StateFiles(chosen_reverts=reverts)
