@@ -12,8 +12,6 @@ NOT_VALIDATED: Final = "not-validated"
 BROKER_LOAD: Final = "broker-load"
 BROKER_CHART: Final = "broker-chart"
 """A terminal draws the field `brokers` of this kind as bars, in place of the rows of BROKER_LOAD."""
-ALSO_IN_WARNINGS: Final = ("access-lost", "members-removed", "writes-blocked", NOT_VALIDATED)
-"""The kinds whose warnings JSON also lists under `warnings`, where scripts written for release 0.3 look for them."""
 
 
 class Severity(IntEnum):

@@ -13,7 +13,7 @@ from itertools import chain
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol, runtime_checkable
 
-from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Severity
+from logctl.admin.changes.consequence import Consequence, Severity
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic, merged
 from logctl.admin.contexts.session import Session
@@ -181,12 +181,9 @@ class Plan(NamedTuple):
         return self._replace(changes=(*self.changes, *(Change(resource, {}, {}) for resource in missing)))
 
     def document_warnings(self) -> list[str]:
-        """Return the `warnings` of JSON output: the plan's own, then the consequences of ALSO_IN_WARNINGS."""
-        sentences = dict.fromkeys(
-            entry.sentence
-            for entry in self.consequences or ()
-            if entry.kind in ALSO_IN_WARNINGS and entry.severity is Severity.WARNING
-        )
+        """Return the `warnings` of JSON output: the plan's own, then the consequences that are warnings."""
+        warnings = (entry for entry in self.consequences or () if entry.severity is Severity.WARNING)
+        sentences = dict.fromkeys(entry.sentence for entry in warnings)
         return [*self.warnings, *(sentence for sentence in sentences if sentence not in self.warnings)]
 
     def document(self) -> dict[str, Any]:

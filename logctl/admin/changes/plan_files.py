@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NoReturn
 
-from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, warning
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import (
     PLAN_VERSION,
     STATE_FILES_TITLE,
@@ -90,7 +90,7 @@ def _own_warnings(plan: _Node) -> tuple[str, ...]:
     repeated = set()
     for entry in plan["consequences"].each():
         kind, message, advice, label = (str(entry[name].value or "") for name in ("kind", "message", "advice", "label"))
-        if kind in ALSO_IN_WARNINGS:
+        if entry["severity"].value == "warning":
             repeated.add(warning(kind, message, advice)._replace(label=label).sentence)
     return tuple(text for text in plan["warnings"].texts() if text not in repeated)
 

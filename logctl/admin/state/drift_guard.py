@@ -102,9 +102,6 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
         for entry in drift
         if entry.is_kept
     ]
-    if files.on_drift != OnDrift.KEEP:  # scripts look for undeclared settings in the `warnings` of JSON
-        kept = [entry._replace(replaces=(entry.sentence,)) for entry in kept]
-        plan = plan._replace(warnings=tuple(dict.fromkeys((*plan.warnings, *(entry.sentence for entry in kept)))))
     consequences = (
         *recreation_warnings(drift, session),
         *warnings,

@@ -350,7 +350,7 @@ def test_an_added_setting_is_counted_as_drift_and_its_printed_command_removes_it
         assert "only by drift" in shown
         document = job.json("state", "plan", path, "--fail-on-drift", *choice, code=3)
         assert [entry["kind"] for entry in document["consequences"]] == ["drift-kept"]
-        assert len(job.json("state", "plan", path, *choice)["warnings"]) == ("keep" not in choice)
+        assert len(job.json("state", "plan", path, *choice)["warnings"]) == 1
         applied = job("state", "apply", path, "--prune", "-y", *choice).err
         assert "1 drift kept" in applied
         assert (shown.count("drift is kept"), applied.count("drift is kept")) == (1, 1)

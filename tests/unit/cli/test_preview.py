@@ -163,7 +163,7 @@ def test_text_merges_repeated_warnings_and_json_keeps_them() -> None:
     ]
     assert warning_sentences(plan) == [line.text for line in preview(plan).consequences] == brief
     assert "partition a:2 ends at 7" in plan_text(plan, verbose=True)
-    assert plan.document_warnings() == list(warnings)
+    assert plan.document_warnings() == [*warnings, estimate.message]
 
 
 def test_the_result_of_a_wide_reset_is_true_of_all_partitions() -> None:

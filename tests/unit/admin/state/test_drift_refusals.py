@@ -185,13 +185,6 @@ def test_only_the_harmful_revert_is_marked_as_refused_and_the_edits_are_set_apar
     assert not confirmed.fields["refused"]
 
 
-@pytest.mark.parametrize(("on_drift", "count"), [(None, 1), ("keep", 0)])
-def test_drift_that_stays_unasked_is_also_among_the_warnings_of_the_plan(on_drift, count):
-    files = StateFiles(drift=(SETTING._replace(is_kept=True),), edits=(SETTING,), on_drift=on_drift)
-    plan = drift_guard._with_drift_warnings(Plan("apply", state_files=files), session([]))
-    assert (len(plan.warnings), [one.kind for one in plan.state_files.consequences]) == (count, ["drift-kept"])
-
-
 @pytest.mark.parametrize(
     ("field", "is_unmerged", "is_refused"), [("exists", True, True), ("exists", False, False), ("x", True, False)]
 )
