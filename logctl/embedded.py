@@ -137,11 +137,6 @@ class Node:
         """The text of the node's log; still available after the node has stopped."""
         return self._last_log if self._runner is None else self._runner.node_log
 
-    @property
-    def diary(self) -> str:
-        """The earlier name of `node_log`."""
-        return self.node_log
-
     def create_topic(
         self, name: str | None = None, *, partitions: int = 1, configs: Mapping[str, object] | None = None
     ) -> str:

@@ -6,23 +6,23 @@ import keyword
 import os
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange
 from logctl.common.errors import UsageError
 from logctl.security.secrets import Secret
 
-Names: TypeAlias = str | Iterable[str]
-Numbers: TypeAlias = int | str | Iterable[int | str]
-File: TypeAlias = str | os.PathLike[str]
-Files: TypeAlias = File | Iterable[File]
-Duration: TypeAlias = timedelta | str
-Time: TypeAlias = datetime | timedelta | str
-Size: TypeAlias = int | str
-Assignment: TypeAlias = str | Iterable[Iterable[int]]
+type Names = str | Iterable[str]
+type Numbers = int | str | Iterable[int | str]
+type File = str | os.PathLike[str]
+type Files = File | Iterable[File]
+type Duration = timedelta | str
+type Time = datetime | timedelta | str
+type Size = int | str
+type Assignment = str | Iterable[Iterable[int]]
 # A type checker infers `object` for the values of a dictionary that mixes texts and numbers.
-Settings: TypeAlias = Mapping[str, object]
+type Settings = Mapping[str, object]
 
 DURATIONS: Final = ("DURATION", "PT1H", "'>DURATION'")
 """The placeholders of arguments that are durations."""

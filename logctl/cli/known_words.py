@@ -177,6 +177,8 @@ _ROWS: Final[dict[str, Meaning]] = {
     "record consume --partitions": "--partition",
     "record consume --read-committed": "--isolation read_committed",
     "record consume -r|--regex": Advice("use --include REGEX in place of the topic's name"),
+    "record consume --since": Advice("use --from TIME, such as --from 1h"),
+    "record consume --until": Advice("use --to TIME, such as --to 5m"),
     "record consume --tail": Advice("use --newest N, or --from -N for the last N records of each partition"),
     "record consume -k|--print-key|--print-keys": "--print key",
     "record consume -t|--print-timestamps": "--print timestamp",

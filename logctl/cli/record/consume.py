@@ -133,8 +133,8 @@ Topics = Annotated[
     list[str] | None,
     typer.Argument(metavar="TOPIC...", help="Names, patterns ('order*'), or partitions (orders:0,1)."),
 ]
-Since = Annotated[str | None, typer.Option("--since", "--from-timestamp", metavar="TIME", hidden=True)]
-Until = Annotated[str | None, typer.Option("--until", "--to-timestamp", metavar="TIME", hidden=True)]
+Since = Annotated[str | None, typer.Option("--from-timestamp", metavar="TIME", hidden=True)]
+Until = Annotated[str | None, typer.Option("--to-timestamp", metavar="TIME", hidden=True)]
 ForGroup = Annotated[
     str | None,
     typer.Option(
@@ -346,14 +346,14 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
 
 
 def _span(given: SimpleNamespace, typed: set[str]) -> tuple[str, str | None]:
-    """Return the positions of --from and --to. --since and --until take their place, and never mean an offset. Raises
-    UsageError."""
+    """Return the positions of --from and --to. kafkactl's --from-timestamp and --to-timestamp take their place, and
+    never mean an offset. Raises UsageError."""
     from logctl.common.times import parse_time_ms
 
     if given.since is not None and typed & {"start", "from_beginning"}:
-        raise UsageError("--since and --from-timestamp cannot be combined with --from or --from-beginning")
+        raise UsageError("--from-timestamp cannot be combined with --from or --from-beginning")
     if given.until is not None and given.stop is not None:
-        raise UsageError("--until and --to-timestamp cannot be combined with --to")
+        raise UsageError("--to-timestamp cannot be combined with --to")
     since, until = (
         None if text is None else f"@{max(0, parse_time_ms(text, '; for an offset, use --from or --to')):013}"
         for text in (given.since, given.until)

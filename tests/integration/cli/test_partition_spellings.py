@@ -79,7 +79,7 @@ def test_a_conflicting_partition_option_is_refused(logctl: Logctl, command: str)
 def test_seconds_since_1970_are_a_time_or_are_named(logctl: Logctl, filled: str) -> None:
     place, between = f"{filled}:0", str(SECONDS + 30)
     assert logctl("record", "consume", place, "--to-timestamp", between) == (0, "old0\n", "")
-    assert logctl("record", "consume", place, "--since", between) == (0, "new0\n", "")
+    assert logctl("record", "consume", place, "--from-timestamp", between) == (0, "new0\n", "")
     assert logctl("record", "consume", place, "--to", "100").err == ""
     copy = "record", "copy", place, f"{filled}-copy", "--create", "--dry-run"
     assert "--to: the time is read as 2023-11-14 22:13:50 UTC" in logctl(*copy, "--to", f"@{between}").err

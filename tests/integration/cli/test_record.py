@@ -31,7 +31,9 @@ def test_a_value_on_the_command_line_and_the_fields_before_a_value(logctl: Logct
     assert logctl("produce", topic, "-k", "a", "--value", "two\nlines", "-H", "h:1").code == 0
     assert logctl("produce", topic, "-k", "b", "--value", "").code == 0
     assert logctl("produce", topic, "-k", "c", "--null-value").code == 0
-    printed = logctl("consume", topic, "--since", "1h", "--print", "offset,headers", "--print-keys", "-Z", "null")
+    printed = logctl(
+        "consume", topic, "--from-timestamp", "1h", "--print", "offset,headers", "--print-keys", "-Z", "null"
+    )
     assert printed == (0, "0\th=1\ta\ttwo\nlines\n1\t\tb\t\n2\t\tc\tnull\n", "")
     assert logctl("consume", topic, "-k", "-o", "json") == logctl("consume", topic, "-o", "json")
     assert logctl("consume", topic, "--print", "size").code == logctl("produce", topic, "--value", "a", "b").code == 2

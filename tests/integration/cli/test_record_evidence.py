@@ -96,7 +96,7 @@ def test_a_field_that_no_sampled_record_has_is_named(record, topic, target, coun
 def test_a_named_day_is_read_and_explained(record, topic):
     assert record("produce", topic, "--timestamp", "today", stdin="a").err.count("00:00:00 UTC") == 1
     assert "00:00:00 UTC" in record("offsets", topic, "--time", "today").err
-    for option in ("--from", "--since"):
+    for option in ("--from", "--from-timestamp"):
         done = record("consume", topic, option, "yesterday")
         assert (done.out, "00:00:00 UTC" in done.err) == ("a\n", True)
 

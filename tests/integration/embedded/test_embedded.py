@@ -74,8 +74,8 @@ def test_a_consumer_under_test_meets_a_real_broker(mode: str) -> None:
         produce(node, topic, b"one", b"two")
         with closing(consumer(node, topic)) as reader:
             assert read(reader, 2) == [b"one", b"two"]
-        assert f"Ready at {node.bootstrap_servers}" in node.diary
-    assert f"Created topic {topic} with 1 partition on this node" in node.diary
+        assert f"Ready at {node.bootstrap_servers}" in node.node_log
+    assert f"Created topic {topic} with 1 partition on this node" in node.node_log
 
 
 def test_several_nodes_are_independent() -> None:
@@ -241,7 +241,7 @@ def test_a_killed_node_is_reported_with_its_log() -> None:
 
 
 def pid_of(node: Node) -> int:
-    [line] = [line for line in node.diary.splitlines() if " is starting as process " in line]
+    [line] = [line for line in node.node_log.splitlines() if " is starting as process " in line]
     return int(line.rpartition(" ")[2])
 
 
@@ -330,7 +330,7 @@ def in_another_interpreter(code: str, mode: str, tmpdir: Path) -> subprocess.Pop
         from logctl.embedded import Node
         mode = {mode!r}
         def report(node):
-            line = next(line for line in node.diary.splitlines() if " is starting as process " in line)
+            line = next(line for line in node.node_log.splitlines() if " is starting as process " in line)
             print(line.rpartition(" ")[2], flush=True)
     """
     program = textwrap.dedent(before) + textwrap.dedent(code)

@@ -43,7 +43,7 @@ def parse(calls: list[Any]) -> Parse:
     ("given", "meant"),
     [
         ("broker list", "node list"),
-        ("consume t --since 1h --until 5m -e", "record consume t --since 1h --until 5m"),
+        ("consume t --from-timestamp 1h -e", "record consume t --from-timestamp 1h"),
         ("consume t -b -k -t -b a:1", "record consume t --from-beginning --print key --print timestamp -b a:1"),
         ("consume t -p 0 -o 0 -e -f '%k %s'", "record consume t -p 0 --from 0 --format '%k %s'"),
         ("consume -f t -o json", "record consume t --follow -o json"),
@@ -166,6 +166,8 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("topic produce t -f %k", "--key-separator"),
         ("topic produce t --format %k", "--key-separator"),
         ("topic delete -r a.*", "--matching"),
+        ("record consume t --since 1h", "--from TIME"),
+        ("consume t --until=5m", "--to TIME"),
         ("topic add-partitions t -n 2", "--partitions N"),
         ("topic --bootstrap-server a:1 --list", "`logctl topic list`"),
         ("acl add --allow-principal User:a --producer --topic t", "`logctl acl preset producer"),
