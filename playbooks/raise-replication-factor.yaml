@@ -19,7 +19,7 @@ steps:
     check: partitions.all(p, p.topic != topic || size(p.replicas) <= factor)
     otherwise: >-
       some partitions of ${topic} have more than ${factor} replicas, and others fewer; give a higher factor, or
-      even them out with `logctl topic set-rf ${topic} ${factor}`
+      even them out with `logctl topic alter ${topic} --replication-factor ${factor}`
   - name: give ${topic} ${factor} replicas
     when: partitions.all(p, p.topic != topic || size(p.replicas) <= factor)
     change: topic alter

@@ -298,7 +298,7 @@ def commands() -> list[Command]:
 
 
 def replaced_commands() -> list[Command]:
-    """Return the hidden commands that have options of their own: for existing scripts, or for a playbook."""
+    """Return the hidden commands that have options of their own, and that exist for a playbook."""
     return [
         Command(_shown(noun, verb), command)
         for noun, group in whole_app().commands.items()

@@ -96,7 +96,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "cluster logdirs": "logdir",
     "cluster txn": "txn",
     "cluster quotas": "quota",
-    # The usual verbs, where a released command has another verb.
+    # The usual verbs, where a command has another verb.
     **{
         f"{noun} describe": f"{noun} show"
         for noun in ("audit", "context", "metrics", "playbook", "reassign", "reassign throttle", "schema")
@@ -166,6 +166,8 @@ _ROWS: Final[dict[str, Meaning]] = {
     "topic alter -s|--set": "--config",
     "topic alter -d|--delete": "--delete-config",
     "topic alter --append|--subtract": _use("config append --topic TOPIC", "config subtract --topic TOPIC"),
+    "topic set-rf": _use("topic alter TOPIC --replication-factor N"),
+    "topic add-partitions": "topic alter",
     "topic add-partitions -n|--num": Advice("give the new total: `logctl topic alter TOPIC --partitions N`"),
     "topic|group delete -r|--regex": Advice("use --matching, which takes a shell pattern such as 'test-*'"),
     "topic list -i|--internal": Unneeded(takes_value=False),
@@ -293,7 +295,14 @@ _ROWS: Final[dict[str, Meaning]] = {
     "cluster partitions move": _use("reassign move TOPIC:PARTITION --to BROKERS"),
     "reassign|partition move -r|--replicas": "--to",
     "reassign|partition move -p|--partition": _use("reassign move TOPIC:PARTITION --to BROKERS"),
-    "partition reassign": "reassign move",
+    "reassign move --reassignment-json-file": _use("reassign execute FILE"),
+    "partition reassign|move": "reassign move",
+    "partition moves": _use("reassign status"),
+    "partition balance": "reassign execute --balance bytes",
+    "partition balance --by": "--balance",
+    "partition balance --exclude": "--pin",
+    "partition cancel-move": _use("reassign cancel TOPIC:PARTITION"),
+    "partition unthrottle": "reassign throttle clear --all",
     "reassignment|reassignments": "reassign",
     "cluster partitions list": "partition list",
     "cluster partitions move-status": "reassign status",
@@ -409,6 +418,13 @@ KNOWN_LINES: Final = {
     "topic lag|consumers|groups TOPIC": "group lag --topic TOPIC",
     "delete records TOPIC -p|--partition=NUMBER --offset=OFFSET": "topic trim TOPIC:NUMBER --before-offset OFFSET",
     "reassign|partition move TOPIC -p|--partition=N --to|-r|--replicas=IDS": "reassign move TOPIC:N --to IDS",
+    "partition move --reassignment-json-file=FILE": "reassign execute FILE",
+    "partition cancel-move TOPIC !--all": "reassign cancel TOPIC",
+    "partition cancel-move --all": "reassign cancel",
+    "partition cancel-move --plan=FILE": "reassign cancel --plan FILE",
+    "topic set-rf TOPIC FACTOR": "topic alter TOPIC --replication-factor FACTOR",
+    "topic set-rf --plan=FILE": "topic alter --plan FILE",
+    "topic add-partitions TOPIC TOTAL": "topic alter TOPIC --partitions TOTAL",
     "reassign plan TOPIC --brokers|--to-brokers=IDS": "reassign plan --topic TOPIC --to-brokers IDS",
     "reassign TOPIC --brokers|--to-brokers=IDS": "reassign plan --topic TOPIC --to-brokers IDS",
     "topic trim TOPIC -p|--partition|--partitions=NUMBERS": "topic trim TOPIC:NUMBERS",

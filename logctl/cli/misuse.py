@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import chain, islice, takewhile, zip_longest
 from typing import Any, Final
 
@@ -112,8 +112,14 @@ def _with_own_command(words: list[str], known_count: int) -> list[str] | None:
         if isinstance(meaning, str):
             options = locate(tree(), meaning.split()).command.get("options", {})
             own = {name: option["value"] is not None for name, option in options.items()}
-            return [*meaning.split(), *_with_own_options(command[:length], words[length:], own, is_borrowed=True)]
+            given = _with_own_options(command[:length], words[length:], own, is_borrowed=True)
+            return [*_without_options(meaning, own.keys() & map(_option_name, given)), *given]
     return None
+
+
+def _without_options(line: str, options: Collection[str]) -> list[str]:
+    """Return the words of a row's line up to the first of these options, whose typed values replace the row's."""
+    return list(takewhile(lambda word: word not in options, line.split()))
 
 
 def _with_usual_verb(path: list[str], words: list[str]) -> list[str]:

@@ -2,26 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Literal, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.move_arguments import (
-    PER_BROKER,
-    Allow,
-    Batch,
-    PerBroker,
-    Pinned,
     Places,
-    ReplicaList,
-    ThrottleOrDefault,
-    Tolerance,
 )
-from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.catalogue.topic_arguments import ExcludeInternal, MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.moves import move_listing
 from logctl.admin.topics.partition_listing import LISTED, ListedPartition, is_meant, items_of
 from logctl.common.errors import UsageError
 
@@ -127,27 +118,6 @@ def list_(
     return LISTED.view(items, found.failures, cluster_id=found.cluster_id)
 
 
-@read(
-    move_listing.LISTED,
-    example="--watch 5s",
-    watch=Repeat(),
-    replaced_by="reassign status",
-    fact=RowsFact("moves", move_listing.ListedMove),
-)
-def moves(session: Session) -> Poll:
-    """List the partitions that are being reassigned, with the bytes copied; --watch adds rate and time left."""
-    from logctl.admin.moves.monitor import MoveMonitor
-
-    monitor = MoveMonitor()
-
-    def look(now: Session) -> View:
-        found = monitor.look(now.cluster, now.deadline)
-        items = [move_listing.move_row(one) for one in found.moves]
-        return move_listing.LISTED.view(items, cluster_id=now.cluster.cluster_id)
-
-    return look
-
-
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
@@ -197,77 +167,6 @@ def elect(
     )
 
 
-@change(
-    actions="replicas.move",
-    risk=Risk.DISRUPTIVE,
-    example={"partitions": ["orders:0"], "to": "2,3,1", "throttle": "50MiB"},
-    replaced_by="reassign move",
-)
-def move(
-    partitions: Places = (),
-    *,
-    to: ReplicaList = None,
-    throttle: ThrottleOrDefault = None,
-    per_broker: PerBroker = PER_BROKER,
-    batch: Batch = None,
-    allow: Allow = (),
-    reassignment_json_file: Annotated[
-        str | None, Argument("Read the new replicas from this JSON file, as kafka-reassign-partitions does.", "FILE")
-    ] = None,
-) -> Operation | Unresolved:
-    """Move partitions to the brokers that you name, and wait until the new replicas are in sync.
-
-    With several partitions, the preferred leader rotates through the named brokers. Replicas move in waves, with the
-    throttle and safety checks of `logctl reassign execute`. After Ctrl-C, repeat the command or run
-    `logctl audit resume` to move the rest and remove the throttles. Replaces kafka-reassign-partitions --execute.
-    """
-    from logctl.admin.moves.continuation import ContinuableMoves
-    from logctl.admin.moves.limits import pace_or_default
-    from logctl.admin.moves.move_partitions import MovePartitions, move_to_brokers
-    from logctl.admin.moves.reassignment_files import read_reassignment
-
-    pace = pace_or_default(throttle, batch, per_broker, allow)
-    if reassignment_json_file is None:
-        return move_to_brokers(partitions, to, pace)
-    if partitions or to is not None:
-        raise UsageError("--reassignment-json-file cannot be combined with partition names or --to")
-    return ContinuableMoves(MovePartitions({}, listed=read_reassignment(reassignment_json_file), pace=pace))
-
-
-@change(
-    actions="replicas.move",
-    risk=Risk.DISRUPTIVE,
-    example={"throttle": "50MiB", "batch": 20},
-    replaced_by="reassign execute --balance bytes [--pin TOPIC]",
-)
-def balance(
-    *,
-    by: Annotated[
-        Literal["bytes", "replicas"], Argument("Balance the brokers by bytes or by replica count.")
-    ] = "bytes",
-    tolerance: Tolerance = 5,
-    exclude: Pinned = (),
-    throttle: ThrottleOrDefault = None,
-    per_broker: PerBroker = PER_BROKER,
-    batch: Batch = None,
-    allow: Allow = (),
-) -> Operation:
-    """Balance replicas across the brokers, copying as few bytes as possible.
-
-    --dry-run shows each broker's load before and after, the bytes to copy, and the minimum that any plan would copy.
-    Replicas in different racks stay in different racks. Replicas move in waves, with the throttle and safety checks of
-    `logctl reassign execute`. After Ctrl-C the cluster finishes the current wave; repeat the command or run
-    `logctl audit resume` to move the rest and remove the throttles.
-    """
-    from logctl.admin.moves.continuation import ContinuableMoves
-    from logctl.admin.moves.goals import MoveGoal
-    from logctl.admin.moves.limits import pace_or_default
-    from logctl.admin.moves.reassign import Reassign
-
-    goal = MoveGoal(by, tolerance_percent=tolerance, pinned=exclude)
-    return ContinuableMoves(Reassign(goal, pace_or_default(throttle, batch, per_broker, allow)))
-
-
 @change(actions="replicas.move partition.elect", risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": 2})
 def transfer_leader(
     partitions: Places = (),
@@ -283,36 +182,3 @@ def transfer_leader(
     from logctl.admin.topics.matching import for_topic_partitions
 
     return for_topic_partitions(partitions, matching, lambda words: TransferLeader(parse_places(words), to))
-
-
-@change(
-    actions="move.cancel", risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"]}, replaced_by="reassign cancel"
-)
-def cancel_move(
-    partitions: Places = (),
-    *,
-    everywhere: Annotated[bool, Argument("Cancel all running reassignments.", option="--all")] = False,
-    allow: Allow = (),
-) -> Operation | Unresolved:
-    """Cancel running reassignments: the partitions keep the replicas that they had before.
-
-    Replaces kafka-reassign-partitions --cancel.
-    """
-    from logctl.admin.moves.cancel import CancelMoves
-    from logctl.admin.partitions.dashed_names import for_partitions
-    from logctl.admin.partitions.partitions import parse_places
-
-    if bool(partitions) == everywhere:
-        raise UsageError("select the reassignments to cancel with either TOPIC[:PARTITION] or --all")
-    return for_partitions(partitions, lambda words: CancelMoves(None if everywhere else parse_places(words), allow))
-
-
-@change(actions="config.change", risk=Risk.SAFE, example={}, replaced_by="reassign throttle clear --all")
-def unthrottle() -> Unresolved:
-    """Remove all replication throttles from brokers and topics.
-
-    Use this after an interrupted reassignment. A running reassignment continues unthrottled.
-    """
-    from logctl.admin.moves.throttle_changes import RemoveThrottles
-
-    return RemoveThrottles()

@@ -76,7 +76,7 @@ class SnapshotFact(NamedTuple):
 
 class ItemFact(NamedTuple):
     """A playbook variable that holds the field `name` of a read's only item; `fields`: the TypedDict of its entries.
-    Such facts came after the first release, so a playbook's own variable of that name takes precedence.
+    A playbook's own variable of that name takes precedence.
     `of_item` makes the variable of the whole item instead. `may_be_partial`: unread data does not fail the step."""
 
     name: str
@@ -154,7 +154,6 @@ def read(
     shares: Callable[[], Iterable[ChangeArgument]] = tuple,
     verb: str = "",
     aliases: tuple[str, ...] = (),
-    replaced_by: str = "",
     actions: str = "",
 ) -> Callable[[Callable[..., View | Poll]], RegisteredRead]:
     """Register a function of a catalogue module as a read."""
@@ -168,7 +167,6 @@ def read(
         shares,
         verb=verb,
         aliases=aliases,
-        replaced_by=replaced_by,
         actions=actions,
     )
 

@@ -18,13 +18,13 @@ from logctl.admin.catalogue.move_arguments import (
     ThrottleOrDefault,
     Tolerance,
 )
-from logctl.admin.catalogue.read_registry import Poll, Repeat, arguments_of, read
+from logctl.admin.catalogue.read_registry import Poll, Repeat, SessionFact, arguments_of, read
 from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import ReadOutcome, View
-from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES
+from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES, ListedMove, move_row
 from logctl.admin.moves.plan_listing import PLANNED
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.system.shell_words import quote
@@ -145,7 +145,18 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     return PLANNED.view([report], cluster_id=session.cluster.cluster_id)._replace(footnotes=notes)
 
 
-@read(PROGRESS, example="--watch 5s", watch=Repeat(until=lambda view: view.outcome != "pending"))
+def _move_facts(session: Session) -> list[ListedMove]:
+    from logctl.admin.moves.monitor import MoveMonitor
+
+    return [move_row(move) for move in MoveMonitor().look(session.cluster, session.deadline).moves]
+
+
+@read(
+    PROGRESS,
+    example="--watch 5s",
+    watch=Repeat(until=lambda view: view.outcome != "pending"),
+    fact=SessionFact("moves", ListedMove, _move_facts),
+)
 def status(session: Session, source: Source = None) -> Poll:
     """Show the progress of a reassignment: bytes copied, rate, time left, and why a move is stuck.
 

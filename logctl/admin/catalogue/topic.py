@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.history_arguments import Since, Step, Until
-from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, Places, Throttle, ThrottleOrDefault
+from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, Places, ThrottleOrDefault
 from logctl.admin.catalogue.read_registry import Poll, Repeat, read
 from logctl.admin.catalogue.topic_arguments import (
     ExcludeInternal,
@@ -50,7 +50,6 @@ if TYPE_CHECKING:
     from logctl.admin.topics.topics import TopicSelection
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
-TopicName = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
 Config = Annotated[Mapping[str, str] | None, Argument("A topic setting, such as retention.ms=7d.", "NAME=VALUE")]
 IfExists = Annotated[bool, Argument("Do not fail if a topic does not exist.")]
 IfNotExists = Annotated[bool, Argument("Do not fail if the topic already exists.")]
@@ -331,27 +330,6 @@ def alter(
     return for_topics(named, matching, build)
 
 
-@change(
-    actions="replicas.move",
-    risk=Risk.DISRUPTIVE,
-    example={"topic": "orders", "factor": 3},
-    replaced_by="topic alter --replication-factor",
-)
-def set_rf(
-    topic: Annotated[str, Argument("The name of the topic.", "TOPIC")],
-    factor: Annotated[int, Argument("The new number of replicas per partition.", "FACTOR")],
-    *,
-    throttle: Throttle = "auto",
-    per_broker: PerBroker = PER_BROKER,
-    allow: Allow = (),
-) -> Operation:
-    """Change the replication factor of a topic, throttled and checked as by `logctl reassign execute`.
-
-    New replicas are placed in other racks first. Replicas that are out of sync or share a rack are removed first.
-    """
-    return _change_replication_factor((topic,), factor, throttle, per_broker, allow)
-
-
 def _change_replication_factor(
     topics: tuple[str, ...], factor: int, throttle: str | None, per_broker: int, allow: tuple[str, ...]
 ) -> Operation:
@@ -362,36 +340,6 @@ def _change_replication_factor(
 
     pace = pace_or_default(throttle, None, per_broker, allow)
     return ContinuableMoves(Reassign(MoveGoal(factors=dict.fromkeys(topics, factor)), pace))
-
-
-@change(
-    actions="topic.add_partitions",
-    risk=Risk.DISRUPTIVE,
-    example={"topic": "orders", "total": 12},
-    replaced_by="topic alter --partitions",
-)
-def add_partitions(
-    topic: TopicName,
-    total: Annotated[
-        int,
-        Argument(
-            "The new total number of partitions.",
-            "TOTAL",
-            also=("--partitions",),
-            missing="the new number of partitions was not given",
-        ),
-    ],
-    *,
-    replica_assignment: NewPartitions = None,
-) -> Operation:
-    """Increase the number of partitions of a topic to TOTAL.
-
-    A key may then map to another partition, and partitions cannot be removed again.
-    """
-    from logctl.admin.partitions.partitions import parse_assignment
-    from logctl.admin.topics.growth import AddPartitions
-
-    return AddPartitions(topic, total, parse_assignment(replica_assignment))
 
 
 @change(actions="topic.create", example={"source": "orders", "target": "orders-v2"})

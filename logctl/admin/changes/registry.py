@@ -58,11 +58,11 @@ _LISTED_FIRST: Final = (
 class CatalogueEntry:
     """A function of the catalogue, with its name, description and arguments. The module gives the noun, and the
     function's name the verb, unless `verb` is given: 'preset producer'. `aliases`: hidden spellings of the verb.
-    `replaced_by`: the visible command for the same task; the entry then works as before, but is not listed.
+    `replaced_by`: the command to use instead of an entry that exists for a bundled playbook, and is not listed.
     `actions`: those of the steps that the command plans, separated by spaces; a file for --plan must have one."""
 
     def __init__(
-        self, function: Callable[..., Any], verb: str, aliases: tuple[str, ...], replaced_by: str, actions: str
+        self, function: Callable[..., Any], verb: str, aliases: tuple[str, ...], actions: str, replaced_by: str = ""
     ) -> None:
         self.noun = _noun_of(function.__module__)
         self.verb = verb or function.__name__.strip("_").replace("_", "-")

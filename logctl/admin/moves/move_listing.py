@@ -44,7 +44,6 @@ MOVE_COLUMNS = (
     plain("STUCK", "stuck", prose=True),
 )
 _REPLICAS = plain("REPLICAS-BEFORE", "replicas_before", wide=True), plain("REPLICAS-AFTER", "replicas_after", wide=True)
-LISTED = Listing("moves", ListedMove, (*MOVE_COLUMNS, *_REPLICAS), also=OfCluster)
 
 
 def move_row(one: RunningMove) -> ListedMove:

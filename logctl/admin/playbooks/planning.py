@@ -65,7 +65,7 @@ ASKED: Final = "approval"
 TOLD: Final = "report"
 OVER: Final = "done"
 HOLDS: Final = "holds now"
-_PLACING_VERBS: Final = ("set-rf", "drain", "undrain", "decommission", "fill", "demote")
+_PLACING_VERBS: Final = ("drain", "undrain", "decommission", "fill", "demote")
 _DELETING_ARGUMENTS: Final = {
     "partition elect": (("unclean",), Risk.SAFE),
     "topic alter": (("config", "delete_config"), Risk.DISRUPTIVE),

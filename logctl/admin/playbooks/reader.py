@@ -43,6 +43,7 @@ from logctl.admin.expressions.shapes import ANY_KEY, Shape, entry_shape, shape_o
 from logctl.admin.health.checks import CHECKS
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED
 from logctl.admin.playbooks.field_paths import FACT_TYPES, Types, entry_type, item_type, unknown_fields
+from logctl.admin.playbooks.former_steps import present_step
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ITEM,
@@ -217,10 +218,11 @@ class _Reader:
         return self._steps(given, scope)
 
     def change(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
-        noun, _, verb = " ".join(unnested(given.text().split())).partition(" ")
+        written = fields["with"].table() if "with" in fields else {}
+        command, table, defaults = present_step(" ".join(unnested(given.text().split())), written)
+        noun, _, verb = command.partition(" ")
         with given.locating_errors():
             change = find(noun, verb)
-        table = fields["with"].table() if "with" in fields else {}
         arguments: dict[str, Any] = {}
         for name, field in table.items():
             with self._collecting():
@@ -236,7 +238,7 @@ class _Reader:
                 )
         with given.locating_errors():
             change.refuse_empty(arguments)
-        return ChangeStep(noun, change.verb, arguments)
+        return ChangeStep(noun, change.verb, {**defaults, **arguments})
 
     def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         deadline = _text(fields["deadline"], scope) if "deadline" in fields else None

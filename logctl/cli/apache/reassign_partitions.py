@@ -261,7 +261,7 @@ def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | 
     pace = pace_of(None if throttle is None else str(throttle), None, allowed=GATES)
     listed = tuple(target._replace(origin=()) for target in targets)
     moves = handed_over(MovePartitions({}, listed=listed, pace=pace))
-    made = plan_change(session, moves, Origin("logctl partition move"))
+    made = plan_change(session, moves, Origin("logctl reassign execute"))
     refused = made.start(Confirmation(yes=True)) if made.plan.steps else {}
     reasons = {one.place: sentence(refused.pop(held(one.place))) for one in targets if held(one.place) in refused}
     for error in refused.values():

@@ -182,8 +182,8 @@ def _alter(session: Session, given: GivenOptions) -> None:
             placed = _assignment(given)
             change(
                 session,
-                "topic add-partitions",
-                {"topic": topic.name, "total": wanted, "replica_assignment": _only_new(placed, there)},
+                "topic alter",
+                {"topic": topic.name, "partitions": wanted, "replica_assignment": _only_new(placed, there)},
             )
             continue
         raise ScriptFailure(message, "org.apache.kafka.common.errors.InvalidPartitionsException")

@@ -26,8 +26,7 @@ def refuse_other_plan(plan: Plan, command: str, path: str) -> None:
     words, needed = command.removeprefix("logctl "), {step.action for step in plan.steps}
     if not needed or not (planned := actions_of(words)) or needed & planned:
         return
-    # The hint names the first command that fits, so hidden aliases come last.
-    names = [change.name for change in sorted(changes(), key=lambda change: bool(change.replaced_by))]
+    names = [change.name for change in changes()]
     commands = {name: actions_of(name) for name in (*names, *service_commands())}
     if not needed <= set().union(*commands.values()):
         return  # an action that does not exist is refused later, with its place in the file

@@ -148,12 +148,12 @@ def names(argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
     return lambda items: {argument: [item["name"] for item in items]}
 
 
-def registered(*, hidden: bool = False) -> Iterator[Action]:
-    """An action for every visible change, or for every hidden alias. Its form has only the marked rows filled in."""
+def registered() -> Iterator[Action]:
+    """An action for every listed change. Its form has only the marked rows filled in."""
     from logctl.admin.changes.registry import changes as every_change
 
     for one in every_change():
-        if bool(one.replaced_by) == hidden:
+        if not one.replaced_by:
             yield Action(one.name, one.summary, partial(_open_form, one), changes=(one.noun, one.verb), hint=False)
 
 

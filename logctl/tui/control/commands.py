@@ -31,7 +31,7 @@ def parsed(text: str, chosen: str | None, actions: Sequence[Action]) -> Action |
     if text.strip() in _QUIT:
         text = "quit"
     takes_name = " " in text.lstrip() and named(words[0]) is not None
-    known = [*_all(actions), *registered(hidden=True)]
+    known = _all(actions)
     for typed in (chosen, text.strip()) if chosen and takes_name else (text.strip(), chosen or ""):
         if typed and (meaning := _meaning(typed, known)) is not None:
             return meaning

@@ -1,4 +1,4 @@
-"""logctl config and topic add-partitions on a logctl node: exact output. Other clusters: tests/interop/behaviour."""
+"""logctl config and new partitions on a logctl node: exact output. Other clusters: tests/interop/behaviour."""
 
 from __future__ import annotations
 
@@ -136,11 +136,11 @@ def test_wrong_arguments_are_found_before_a_request_is_sent(logctl: Logctl, argu
     assert says in refused.err
 
 
-# -- topic add-partitions ----------------------------------------------------------------------------------------------
+# -- new partitions ----------------------------------------------------------------------------------------------------
 
 
 def test_a_topic_grows(logctl: Logctl, topic: str) -> None:
-    done = logctl("topic", "add-partitions", topic, "3", "-y")
+    done = logctl("topic", "alter", topic, "--partitions", "3", "-y")
     assert (done.code, done.out) == (0, "")
     assert done.err.endswith(f"changed topic {topic}: partitions 3, replication factor 1\n")
     assert "new records may go to a different partition than earlier records with the same key" in done.err
@@ -149,21 +149,21 @@ def test_a_topic_grows(logctl: Logctl, topic: str) -> None:
 
 def test_it_grows_as_apache_writes_it_too(logctl: Logctl, topic: str) -> None:
     flags = ("--topic", topic, "--partitions", "2", "--replica-assignment", "1")
-    assert logctl("topic", "add-partitions", *flags, "-y").code == 0
-    again = logctl("topic", "add-partitions", topic, "2")
+    assert logctl("topic", "alter", *flags, "-y").code == 0
+    again = logctl("topic", "alter", topic, "--partitions", "2")
     assert again == (0, "", f"topic {topic} already has 2 partitions; nothing to do\n")
 
 
 def test_partitions_only_become_more(logctl: Logctl, name: str) -> None:
     topic = make_topic(logctl, name, "--partitions", "3")
-    fewer = logctl("topic", "add-partitions", topic, "2")
+    fewer = logctl("topic", "alter", topic, "--partitions", "2")
     assert (fewer.code, fewer.out) == (1, "")
     assert fewer.err.startswith(f"error: topic {topic} has 3 partitions, and the partition count cannot be reduced\n")
-    assert logctl("topic", "add-partitions", topic, "5", "--replica-assignment", "1").code == 2
-    placed = logctl("topic", "add-partitions", topic, "4", "--replica-assignment", "99", "--dry-run")
+    assert logctl("topic", "alter", topic, "--partitions", "5", "--replica-assignment", "1").code == 2
+    placed = logctl("topic", "alter", topic, "--partitions", "4", "--replica-assignment", "99", "--dry-run")
     assert "INVALID_REPLICA_ASSIGNMENT" in placed.err
-    assert logctl("topic", "add-partitions", f"{topic}x", "4").code == 1
-    assert logctl("topic", "add-partitions", topic).code == 2
+    assert logctl("topic", "alter", f"{topic}x", "--partitions", "4").code == 1
+    assert logctl("topic", "alter", topic).code == 2
 
 
 def test_a_pattern_of_topics_to_change_has_to_be_asked_for(logctl: Logctl, topic: str) -> None:

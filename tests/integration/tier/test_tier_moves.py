@@ -20,7 +20,7 @@ def test_a_move_counts_and_copies_only_the_local_part(tmp_path: Path) -> None:
         before = logctl.tier("orders", "--partitions")
         planned = logctl.text("reassign plan --replication-factor orders=2")
         assert f"the reassignment copies {size_text(before['local_bytes'])}" in planned
-        logctl("partition move orders:0 --to 2 -y")
+        logctl("reassign move orders:0 --to 2 -y")
         after = logctl.tier("orders", "--partitions")
         assert (after["leader"], after["start_offset"]) == (2, 0)
         assert after["local_start_offset"] == before["local_start_offset"]

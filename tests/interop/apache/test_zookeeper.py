@@ -66,7 +66,7 @@ def test_a_topic_is_created_deleted_and_created_again(kafka: Kafka) -> None:
 def test_a_partition_is_reassigned_under_a_throttle_and_rolled_back(kafka: Kafka) -> None:
     kafka("topic create moved --replica-assignment 1")
     kafka.produce("moved", 100)
-    kafka("partition move moved:0 --to 2 --throttle 10MiB -y")
+    kafka("reassign move moved:0 --to 2 --throttle 10MiB -y")
     wait_until(lambda: kafka.replicas("moved") == [[2]], "the move")
     assert kafka.configs("moved") == {}
     kafka("reassign rollback last -y")

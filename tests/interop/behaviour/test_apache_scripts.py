@@ -93,7 +93,7 @@ def test_a_topic_is_moved_with_a_throttle_that_goes_at_the_end(cluster: MatrixCl
     begun = run(*reassign, "--execute", "--throttle", "50000000")
     assert (begun.code, begun.out.splitlines()[-1]) == (0, "Successfully started partition reassignment for mv-jobs-0")
     kept = json.loads(run_command("audit", "list", "-o", "json", env=ENVIRONMENT).out)["plans"][-1]
-    assert (kept["command"], kept["state"]) == ("logctl partition move", "handed over")
+    assert (kept["command"], kept["state"]) == ("logctl reassign execute", "handed over")
     wait_until(lambda: "mv-jobs-0 is completed" in run(*reassign, "--verify").out, "the move")
     described = run("kafka-topics.sh", *where, "--describe", "--topic", "mv-jobs").out
     assert re.search(r"Replicas: 3,1\tIsr: (3,1|1,3)\t", described)

@@ -75,7 +75,7 @@ def run(line: str, cluster: MatrixCluster, stdin: bytes = b"1:2\n") -> CommandRe
 
 def prepare(cluster: MatrixCluster, line: str) -> None:
     """What the line names is there: topics with records, a user, and groups with positions."""
-    made_by_it = re.match(r"logctl (topic create|topic alter|topic add-partitions|record verify) orders", line)
+    made_by_it = re.match(r"logctl (topic create|topic alter|record verify) orders", line)
     if made_by_it:
         run("logctl topic delete orders --if-exists -y", cluster)
     if NEEDS_NEW_TOPIC.search(line):

@@ -163,14 +163,14 @@ def test_a_move_is_shown_and_is_no_outage(logctl: Logctl, moving: str) -> None:
 def test_a_partition_moves_and_nothing_is_left_of_it(logctl: Logctl, fresh: Fresh, reference: ReferenceClients) -> None:
     topic = fresh("moving")
     logctl("topic", "create", topic, "--replica-assignment", "1:2")
-    logctl("partition", "unthrottle", "-y")  # of earlier tests on this cluster
-    logctl("partition", "move", f"{topic}:0", "--to", "2,3", "--throttle", "50MiB", *BESIDE_OTHER_TESTS, "-y")
+    logctl("reassign", "throttle", "clear", "--all", "-y")  # of earlier tests on this cluster
+    logctl("reassign", "move", f"{topic}:0", "--to", "2,3", "--throttle", "50MiB", *BESIDE_OTHER_TESTS, "-y")
     assert "Replicas: 2,3" in reference.script("kafka-topics", "--describe", "--topic", topic)
-    moves = logctl("partition", "moves", "-o", "json").json
-    assert topic not in str(moves)
-    assert "nothing to do" in logctl("partition", "cancel-move", f"{topic}:0", "-y").err
+    moves = logctl("reassign", "status", "-o", "json").json
+    assert topic not in str([one["moves"] for one in moves["reassignments"]])
+    assert "nothing to do" in logctl("reassign", "cancel", f"{topic}:0", "-y").err
     assert "throttled.replicas" not in reference.script("kafka-topics", "--describe", "--topic", topic)
-    assert "nothing to do" in logctl("partition", "unthrottle", "-y").err
+    assert "nothing to do" in logctl("reassign", "throttle", "clear", "--all", "-y").err
 
 
 @only("ours3", "apache3")
@@ -190,7 +190,7 @@ def test_a_topic_moves_to_other_brokers_with_its_replication_factor(logctl: Logc
 def test_replicas_move_from_the_broker_that_holds_too_many(logctl: Logctl, fresh: Fresh) -> None:
     topic = fresh("Piled")
     logctl("topic", "create", topic, "--replica-assignment", ",".join(["1"] * 60))
-    of_this_topic = "partition", "balance", "--by", "replicas", "--exclude", "[!P]*"
+    of_this_topic = "reassign", "execute", "--balance", "replicas", "--pin", "[!P]*"
     planned = logctl(*of_this_topic, "--dry-run", "-o", "json").json
     assert "replicas-copied" in [consequence["kind"] for consequence in planned["consequences"]]
     logctl(*of_this_topic, "-y")

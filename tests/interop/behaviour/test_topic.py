@@ -206,7 +206,7 @@ def test_partitions_and_settings_are_altered_together(
 def test_partitions_are_added(logctl: Logctl, fresh: Fresh, reference: ReferenceClients) -> None:
     name = fresh("grown")
     logctl("topic", "create", name)
-    done = logctl("topic", "add-partitions", name, "4", "-y")
+    done = logctl("topic", "alter", name, "--partitions", "4", "-y")
     assert "new records may go to a different partition than earlier records with the same key" in done.err
     assert partitions(reference, name) == 4
 

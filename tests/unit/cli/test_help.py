@@ -14,17 +14,7 @@ from logctl.cli.completion.complete import tree
 from logctl.cli.help_screens import arrange_help, grouped_options, split_help
 from logctl.cli.main import HEADINGS, main
 from logctl.cli.option_groups import OWN_GROUPS
-from logctl.tui.control.commands import completions, parsed
 from tools.cli_page import commands, pages
-
-REPLACED = {
-    "partition balance": "reassign execute --balance bytes [--pin TOPIC]",
-    "partition moves": "reassign status",
-    "partition cancel-move": "reassign cancel",
-    "partition unthrottle": "reassign throttle clear --all",
-    "topic set-rf": "topic alter --replication-factor",
-    "topic add-partitions": "topic alter --partitions",
-}
 
 
 def help_of(words: str, capsys) -> str:
@@ -60,12 +50,10 @@ def test_a_nested_command_is_named_in_the_help_of_its_parent(word, parent, capsy
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("alias", "visible"), REPLACED.items())
-def test_a_replaced_command_is_hidden_and_names_the_visible_command(alias, visible, capsys):
-    noun, verb = alias.split()
-    assert f"Use`logctl{visible.replace(' ', '')}`" in "".join(help_of(alias, capsys).split())
-    assert {"list", verb} & {*listed_commands(help_of(noun, capsys))} == {"list"}
-    assert verb not in tree()["commands"][noun]["commands"]
+def test_the_step_of_a_playbook_is_hidden_and_names_the_playbook(capsys):
+    assert "Use`logctlplaybookrunerase-key`" in "".join(help_of("compact erase-key", capsys).split())
+    assert {"status", "erase-key"} & {*listed_commands(help_of("compact", capsys))} == {"status"}
+    assert "erase-key" not in tree()["commands"]["compact"]["commands"]
 
 
 @pytest.mark.slow
@@ -98,11 +86,6 @@ def test_only_the_help_command_prints_the_details(capsys):
 def test_the_help_has_the_preferred_spelling_and_the_reference_has_all(capsys):
     assert re.findall(r"--(?:group-)?type\b", help_of("group list", capsys)) == ["--type"]
     assert "`--type`, `--group-type`" in pages()["group.md"]
-
-
-def test_the_dashboard_accepts_a_replaced_change_without_offering_it():
-    assert "topic set-rf" not in [match.text for match in completions("topic set", [])]
-    assert parsed("topic set-rf", None, []).changes == ("topic", "set-rf")
 
 
 def screen_of(command, with_details):

@@ -90,6 +90,18 @@ def parse(calls: list[Any]) -> Parse:
         ("topic rm t", "topic delete t"),
         ("topic list -r a|b", "topic list --filter re:^(a|b)$"),
         ("quota set --user u --consumer-byte-rate 2MB", "quota set --user u consumer_byte_rate=2MB"),
+        ("topic set-rf t 3 --throttle none -y", "topic alter t --replication-factor 3 --throttle none -y"),
+        ("-b a:1 topic set-rf t 3", "topic alter t --replication-factor 3 -b a:1"),
+        ("topic set-rf --plan p.json", "topic alter --plan p.json"),
+        ("topic add-partitions t 4 -y", "topic alter t --partitions 4 -y"),
+        ("topic add-partitions --topic t --partitions 4", "topic alter --topic t --partitions 4"),
+        ("partition move a:0 b --to 2,1 --batch 1", "reassign move a:0 b --to 2,1 --batch 1"),
+        ("partition move --reassignment-json-file m.json -y", "reassign execute m.json -y"),
+        ("partition balance --tolerance 9", "reassign execute --balance bytes --tolerance 9"),
+        ("partition balance --exclude 1 --by=replicas", "reassign execute --balance replicas --pin 1"),
+        ("partition cancel-move t:0 -y", "reassign cancel t:0 -y"),
+        ("partition cancel-move --all -y", "reassign cancel -y"),
+        ("partition unthrottle -y", "reassign throttle clear --all -y"),
         ("partition move t --partition 0 --replicas 2,1", "reassign move t:0 --to 2,1"),
         ("group seek g --to 1700000000 -t t", "group reset g --to-datetime @1700000000000 --topic t"),
         ("cluster health -e", "cluster health --wait"),
@@ -168,6 +180,11 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("topic delete -r a.*", "--matching"),
         ("record consume t --since 1h", "--from TIME"),
         ("consume t --until=5m", "--to TIME"),
+        ("topic set-rf t", "`logctl topic alter TOPIC --replication-factor N`"),
+        ("partition moves -o json", "`logctl reassign status`"),
+        ("partition cancel-move -y", "`logctl reassign cancel TOPIC:PARTITION`"),
+        ("partition cancel-move t --all", "`logctl reassign cancel TOPIC:PARTITION`"),
+        ("partition move --reassignment-json-file -", "`logctl reassign execute FILE`"),
         ("topic add-partitions t -n 2", "--partitions N"),
         ("topic --bootstrap-server a:1 --list", "`logctl topic list`"),
         ("acl add --allow-principal User:a --producer --topic t", "`logctl acl preset producer"),
@@ -182,6 +199,11 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
 def test_another_word_runs_nothing_and_names_the_right_one(calls: list[Any], capsys, given: str, named: str) -> None:
     assert (main(given.split()), calls) == (2, [])
     assert named in capsys.readouterr().err
+
+
+def test_a_typed_option_replaces_that_of_the_row(parse: Parse, capsys) -> None:
+    assert parse("partition balance --by replicas")[1]["balance"] == "replicas"
+    assert capsys.readouterr().err == ""
 
 
 @pytest.mark.parametrize(

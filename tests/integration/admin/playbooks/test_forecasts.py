@@ -16,8 +16,8 @@ def creating(name: str) -> str:
 def test_steps_behind_a_remote_step_are_judged_when_they_are_reached(shell: PlaybookShell, name: str) -> None:
     path = shell.write(f"""{creating(name)}
   - check: topics.exists(t, t.name == '{name}')
-  - change: topic add-partitions
-    with: {{topic: {name}, total: 2}}
+  - change: topic alter
+    with: {{topic: {name}, partitions: 2}}
   - change: config set
     with: {{topic: [{name}], settings: {{retention.ms: 1d}}}}
     when: topics.exists(t, t.name == '{name}')

@@ -15,8 +15,8 @@ def test_a_rehearsal_leaves_the_real_cluster_as_it_is(shell: PlaybookShell, name
     shell("topic", "create", name, "--partitions", "2", "--config", "retention.ms=5000000")
     path = shell.write(f"""
   - check: topics.exists(t, t.name == '{name}' && t.partitions == 2)
-  - change: topic add-partitions
-    with: {{topic: {name}, total: 3}}
+  - change: topic alter
+    with: {{topic: {name}, partitions: 3}}
   - tell: there are ${{topics.filter(t, t.name == '{name}')[0].partitions}}
 """)
     done = shell("playbook", "rehearse", path)

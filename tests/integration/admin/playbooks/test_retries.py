@@ -49,7 +49,7 @@ def test_a_command_that_may_still_be_running_is_not_tried_again(shell: PlaybookS
 
 
 def test_a_change_that_is_refused_at_first_is_tried_again(shell: PlaybookShell, name: str) -> None:
-    step = f"{{change: topic add-partitions, with: {{topic: {name}, total: 2}}, retries: 1, retry_delay: 1ms}}"
+    step = f"{{change: topic alter, with: {{topic: {name}, partitions: 2}}, retries: 1, retry_delay: 1ms}}"
     playbook = read_playbook(f"{{name: a, description: b, steps: [{step}]}}", os.devnull)
     with open_session(ClusterTarget(shell.address), 30) as session:
         planned = PlaybookPlanner(session).whole(playbook, {})

@@ -23,8 +23,8 @@ GROWS = """
     register: made
   - change: config set
     with: {{topic: [{name}], settings: {{retention.ms: 1d}}}}
-  - change: topic add-partitions
-    with: {{topic: {name}, total: 4}}
+  - change: topic alter
+    with: {{topic: {name}, partitions: 4}}
     when: made.changed
   - until: topics.exists(t, t.name == '{name}' && t.partitions == 4)
     deadline: 20s
@@ -59,8 +59,8 @@ def test_a_run_that_is_killed_anywhere_is_finished_by_resume(shell: PlaybookShel
     steps = """
   - change: topic create
     with: {{topics: [{name}], partitions: 2}}
-  - change: topic add-partitions
-    with: {{topic: {name}, total: 3}}
+  - change: topic alter
+    with: {{topic: {name}, partitions: 3}}
 """
     for entry in itertools.count(1, 5):
         topic = f"{name}.{entry}"
@@ -268,3 +268,33 @@ def test_an_approval_needs_a_terminal_or_its_flag(shell: PlaybookShell) -> None:
         in shell("playbook", "run", path, code=5).err
     )
     assert shell("playbook", "resume", "last", "--approve").out == "on it goes\n"
+
+
+def test_a_stored_run_that_names_removed_commands_is_resumed_and_rolled_back(shell: PlaybookShell, name: str) -> None:
+    path = shell.write(f"""
+  - {{change: topic create, with: {{topics: [{name}]}}}}
+  - {{change: topic set-rf, with: {{topic: {name}, factor: 1}}}}
+  - check: topics.exists(t, t.name == '{name}-signal') && size(moves) == 0
+  - {{change: topic add-partitions, with: {{topic: {name}, total: 3}}}}
+  - change: partition unthrottle
+""")
+    shell("playbook", "run", path, "-y", code=1)
+    Path(path).unlink()
+    shell("topic", "create", f"{name}-signal")
+    assert shell.json("playbook", "resume", "last", "-y")["state"] == "done"
+    assert shell.topic(name)["partitions"] == 3
+    shell("playbook", "rollback", "last", "-y")
+    assert (shell.topic(name), shell.last["state"]) == (None, "undone")
+
+
+def test_a_journalled_change_of_a_removed_command_is_shown_and_resumed(shell: PlaybookShell, name: str) -> None:
+    shell("topic", "create", name)
+    shell("topic", "alter", name, "--partitions", "2", "-y")
+    [journal] = [path for path in shell.home.rglob("*.jsonl") if "logctl topic alter" in path.read_text()]
+    lines = journal.read_text().replace("logctl topic alter", "logctl topic add-partitions").splitlines(keepends=True)
+    journal.write_text("".join(lines[:-1]))
+    listed = shell.json("audit", "list")["plans"][-1]
+    assert (listed["command"], listed["state"]) == ("logctl topic add-partitions", "interrupted")
+    shell("audit", "show", "last")
+    shell("audit", "resume", "last", "-y")
+    assert shell.json("audit", "list")["plans"][-1]["state"] == "done"

@@ -230,7 +230,7 @@ def test_a_topic_gets_more_replicas_and_loses_them_in_the_rollback(three: ThreeN
 def test_a_new_topic_gets_more_replicas_in_the_same_run(three: ThreeNodes) -> None:
     path = three.write("""
   - {change: topic create, with: {topic: fresh, partitions: 2, replication_factor: 1}}
-  - {change: topic set-rf, with: {topic: fresh, factor: 2}}
+  - {change: topic alter, with: {topic: fresh, replication_factor: 2}}
 """)
     assert "without a leader" not in three("playbook", "run", path, "-y").err
     three("topic", "delete", "fresh", "-y")

@@ -81,7 +81,7 @@ def test_a_move_ends_although_the_running_leader_is_damaged(room: FaultInjector)
     consumed = run_command("record", "consume", "moved", *server)
     assert consumed.code == 1
     assert "transfer-leader moved:0 --to 1" in consumed.err
-    assert run_command("partition", "move", "moved:0", "--to", "2,1,3", "-y", *server).code == 0
+    assert run_command("reassign", "move", "moved:0", "--to", "2,1,3", "-y", *server).code == 0
     room.wait_in_sync("moved", members=[1, 2, 3])
     room.replicas_match("moved")
     assert set_aside(room.nodes[2], "moved")

@@ -26,7 +26,7 @@ def test_a_move_reports_only_replicas_and_runs_unthrottled_for_a_user_who_may_no
         addresses = [f"127.0.0.1:{port}" for port in (folder.port, folder.port + 1)]
 
         def move(broker, *words, code=0):
-            done = logctl(addresses[0], "partition", "move", "t:0", "--to", broker, *MOVE, *words, code=code)
+            done = logctl(addresses[0], "reassign", "move", "t:0", "--to", broker, *MOVE, *words, code=code)
             return done if code else json.loads(done.out)
 
         def grant(*words):

@@ -19,6 +19,6 @@ def test_a_new_leader_serves_the_records_that_it_has_never_copied(tmp_path):
         for ten in lines:
             folder.admin("record", "produce", "orders", stdin=ten)
         settles(lambda: len(local_segments(1)), 1)
-        folder.admin("partition", "move", "orders:0", "--to", "2", "-y")
+        folder.admin("reassign", "move", "orders:0", "--to", "2", "-y")
         assert "orders-0 restarts at offset" in folder.log(2)
         assert folder.admin("record", "consume", "orders").out.encode() == b"".join(lines)

@@ -212,12 +212,12 @@ def test_a_node_is_drained_under_load_and_gets_its_replicas_back(logctl, tools, 
 
 def test_the_replication_factor_is_doubled_and_halved(logctl):
     logctl.create("1,2,3")
-    logctl("topic", "set-rf", logctl.topic, 2, *ANY_DISK, "-y")
+    logctl("topic", "alter", logctl.topic, "--replication-factor", 2, *ANY_DISK, "-y")
     settles(lambda: [len(one.isrs) for one in logctl.partitions()], [2, 2, 2])
     follower = logctl.partitions()[0].replicas[1]
     logctl("partition", "transfer-leader", f"{logctl.topic}:0", "--to", follower, "-y")
     settles(lambda: logctl.partitions()[0].leader, follower)
-    logctl("topic", "set-rf", logctl.topic, 1, "--throttle", "none", "-y")
+    logctl("topic", "alter", logctl.topic, "--replication-factor", 1, "--throttle", "none", "-y")
     logctl.has([follower], [2], [3])
 
 
@@ -227,7 +227,7 @@ def test_a_cordoned_node_gets_no_partition_until_it_is_undrained(logctl):
 
     def new_partitions_avoid_it():
         count = len(logctl.partitions())
-        logctl("topic", "add-partitions", logctl.topic, count + logctl.size, "-y")
+        logctl("topic", "alter", logctl.topic, "--partitions", count + logctl.size, "-y")
         settles(lambda: len(logctl.partitions()), count + logctl.size)
         return not any(3 in one.replicas for one in logctl.partitions()[count:])
 

@@ -12,7 +12,6 @@ QUERY_STATE = (
     "the planner reads the definitions, and its steps and warnings name the state and the records that are lost"
 )
 WITHOUT_CONSEQUENCES = {
-    "partition unthrottle": THROTTLE,
     "reassign throttle set": THROTTLE,
     "reassign throttle clear": THROTTLE,
     "compact restore": "it puts back the cleaner's settings that an interrupted trigger left",

@@ -98,7 +98,7 @@ def test_a_file_of_kafka_reassign_partitions_is_read() -> None:
 )
 def test_arguments_that_make_no_move_are_refused(arguments: dict[str, Any], message: str) -> None:
     with pytest.raises(UsageError, match=message):
-        find("partition", "move").operation(arguments).check()
+        find("reassign", "move").operation(arguments).check()
 
 
 def test_a_cancellation_names_the_new_replicas_that_it_deletes() -> None:
@@ -265,12 +265,9 @@ TWINS = [
     ("node drain", {"node": 2}),
     ("node drain", {"node": 2, "cordon": True}),
     ("node fill", {"node": 3}),
-    ("partition move", {"partitions": ["a:0"], "to": "1,3"}),
-    ("partition balance", {"by": "replicas"}),
+    ("reassign move", {"partitions": ["a:0"], "to": "1,3"}),
     ("topic alter", {"topic": "a", "replication_factor": 3}),
-    ("topic set-rf", {"topic": "a", "factor": 3}),
 ]
-UNTHROTTLED_IN_FC9C3C0 = TWINS[:-1]
 
 
 def planned(command, seen, **arguments):
@@ -292,7 +289,7 @@ def test_every_command_that_copies_replicas_has_the_gates_and_the_throttle(comma
     assert (wave.arguments["checks_room"], last.action) == (True, "throttles.restore")
 
 
-@pytest.mark.parametrize(("command", "arguments"), UNTHROTTLED_IN_FC9C3C0)
+@pytest.mark.parametrize(("command", "arguments"), TWINS)
 def test_the_default_throttle_is_not_among_the_listed_changes_but_a_plan_file_keeps_it(command, arguments):
     plan = planned(command, snapshot(), **arguments)
     document = json.loads(json.dumps(plan.without_implied_changes().document()))
@@ -302,7 +299,7 @@ def test_the_default_throttle_is_not_among_the_listed_changes_but_a_plan_file_ke
     assert asked.changes[-1].resource.kind == "throttles"
 
 
-@pytest.mark.parametrize(("command", "arguments"), UNTHROTTLED_IN_FC9C3C0)
+@pytest.mark.parametrize(("command", "arguments"), TWINS)
 @pytest.mark.parametrize(("denied", "subject"), [({"brokers": True}, "brokers"), ({"topics": {"a", "z"}}, "topic a")])
 def test_only_the_default_throttle_is_dropped_where_it_is_not_permitted(command, arguments, denied, subject):
     seen = with_state(THROTTLE_ACCESS, **denied)
@@ -324,7 +321,7 @@ def test_only_the_same_command_continues_a_plan():
 
     requests = [request(*twin) for twin in TWINS]
     assert requests == [request(*twin) for twin in TWINS]
-    assert len(set(requests)) == len(TWINS) - 1, "only topic alter and its alias are the same request"
+    assert len(set(requests)) == len(TWINS)
 
 
 def test_topic_alter_refuses_fewer_replicas_than_min_isr_and_options_without_effect():

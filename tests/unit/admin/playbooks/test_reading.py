@@ -69,8 +69,8 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
             "a.yaml:5:35: partitions: the value 'many' is not a whole number",
         ),
         (
-            "  - change: topic add-partitions\n    with: {topic: a}\n",
-            "a.yaml:4:13: `topic add-partitions` needs the argument `total`",
+            "  - change: topic clone\n    with: {target: a}\n",
+            "a.yaml:4:13: `topic clone` needs the argument `source`",
         ),
         ("  - check: cluster.offline == 0\n", "a.yaml:4:12: variable `cluster` has no field `offline`"),
         (
@@ -211,14 +211,14 @@ def test_texts_and_variables_of_other_types_are_not_taken_for_facts(condition: s
 
 def test_a_list_and_the_spelling_of_the_shell_are_accepted() -> None:
     moved, created, paused = read("""
-  - change: partition move
+  - change: reassign move
     with: {partitions: [a], to: [1, 2]}
   - change: topic create
     with: {topic: a, replica-assignment: [[1, 2], [2, 3]], --if-not-exists: true}
   - change: sql query pause
     with: {query: q}
 """).steps
-    assert "--to 1,2" in find("partition", "move").command_line(moved.kind.arguments)
+    assert "--to 1,2" in find("reassign", "move").command_line(moved.kind.arguments)
     assert "1:2,2:3 --if-not-exists" in find("topic", "create").command_line(created.kind.arguments)
     assert paused.kind[:2] == ("query", "pause")
 

@@ -70,7 +70,7 @@ def test_no_write_is_refused_and_no_replica_is_removed(untidy, topic):
 
 
 def test_writes_continue_after_a_kill_until_a_cancellation_restores_the_minimum(untidy, topic):
-    kill_during_move(untidy, topic, "topic", "set-rf", topic, "3")
+    kill_during_move(untidy, topic, "topic", "alter", topic, "--replication-factor", "3")
     with untidy.live_clients(topic, producer=NO_RETRIES):
         untidy.run("reassign", "throttle", "clear", "-y")
         assert state(untidy, topic) == (3, "1")
@@ -103,9 +103,9 @@ def test_each_way_on_after_a_kill_restores_the_minimum(untidy, topic, way, tmp_p
 
 
 def test_a_saved_move_and_its_undo_lower_the_minimum(untidy, topic):
-    move = "partition", "move", f"{topic}:0", "--to", "2", "--throttle", "none"
+    move = "reassign", "move", f"{topic}:0", "--to", "2", "--throttle", "none"
     saved = untidy.run(*move, "--dry-run", "-o", "json")
-    untidy.run("partition", "move", "--plan", "-", "-y", stdin=saved.out.encode())
+    untidy.run("reassign", "move", "--plan", "-", "-y", stdin=saved.out.encode())
     assert state(untidy, topic) == (1, None)
     for plan in saved.json, untidy.run("audit", "undo", "last", "--dry-run", "-o", "json").json:
         assert [step["action"] for step in plan["steps"]] == ["min-isr.lower", "replicas.move", "min-isr.restore"]
@@ -120,7 +120,7 @@ def test_a_user_who_may_not_lower_the_minimum_must_accept_that_writes_stop(untid
     untidy.add_user("mover", "alter broker kafka-cluster", "describe topic *", "describe_configs topic *")
     properties = (untidy.data / "tls" / "admin.properties").read_text()
     (login := tmp_path / "mover.properties").write_text(properties.replace('"admin"', '"mover"'))
-    command = "topic", "set-rf", topic, 3, "-y", "--throttle", "none", "--command-config", login
+    command = "topic", "alter", topic, "--replication-factor", 3, "-y", "--throttle", "none", "--command-config", login
     assert "--throttle none" in untidy.run(*command, "--allow", "min-isr", "--throttle", "auto", code=None).err
     assert "AlterConfigs" in untidy.run(*command, code=5).err
     assert state(untidy, topic) == (1, None)
@@ -139,7 +139,7 @@ def test_the_rules_judge_the_temporary_minimum(untidy, topic, tmp_path):
     env = {"XDG_CONFIG_HOME": str(tmp_path), "LOGCTL_CONTEXT": "ruled"}
     login = "--command-config", untidy.data / "tls" / "admin.properties"
     untidy.run("context", "add", "ruled", "-b", untidy.bootstrap, *login, "--rules", rules, env=env)
-    command = "topic", "set-rf", topic, 3, "-y", "--throttle", "none"
+    command = "topic", "alter", topic, "--replication-factor", 3, "-y", "--throttle", "none"
     assert "durable" in untidy.run(*command, env=env, code=5).err
     assert "min-isr.lower" not in untidy.run(*command, "--allow", "min-isr", "--dry-run", "-o", "json", env=env).out
     assert "overriding the rules" in untidy.run(*command, "--override-rules", "repair", env=env).err
