@@ -285,10 +285,7 @@ def _invoke(arguments: list[str]) -> int:
         try:
             result = command.main(words, prog_name=program, standalone_mode=False)
             return result if isinstance(result, int) else Exit.DONE
-        except Exception as error:
-            # Typer carries Click inside itself in some versions and depends on it in others: no class is named here.
-            if not (hasattr(error, "format_message") and hasattr(error, "exit_code")):
-                raise
+        except typer.TyperException as error:  # Typer does not export the subclasses
             if type(error).__name__ == "NoArgsIsHelpError":
                 print(error.format_message(), file=sys.stderr)
                 return Exit.USAGE
