@@ -9,7 +9,6 @@ pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 OWNERS = {"logctl/common/patterns.py", "logctl/common/regex_spelling.py"}
 OF_FILE_NAMES = {
-    "logctl/admin/contexts/ssh_config.py",
     "logctl/admin/remote/scripts/builds.py",
     "logctl/admin/remote/scripts/survey.py",
 }

@@ -9,7 +9,7 @@ pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 POSIX_ONLY = ("logctl/local/", "logctl/sandbox/", "logctl/cli/apache/link.py")
 WRITES_FOR_SH = ("logctl/common/system/", "logctl/admin/remote/")
-WRITES_FOR_SH += tuple(f"logctl/admin/contexts/{name}.py" for name in ("askpass", "openssh_login", "ssh_config"))
+WRITES_FOR_SH += tuple(f"logctl/admin/contexts/{name}.py" for name in ("askpass", "openssh_login"))
 
 
 def uses_locale(path, call):

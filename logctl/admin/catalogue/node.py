@@ -84,11 +84,11 @@ class ListedNodeFacts(TypedDict):
 
 
 def _listed_node_facts(session: Session) -> list[ListedNodeFacts]:
-    from logctl.admin.contexts.inventory import node_hosts
+    from logctl.admin.contexts.inventory import listed_nodes
 
     return [
-        {"node": int(host.node_id or 0), "machine": host.name, "may_vote": not host.roles or "controller" in host.roles}
-        for host in node_hosts(session.connection_settings.context)
+        {"node": node_id, "machine": name, "may_vote": not roles or "controller" in roles}
+        for node_id, name, roles in listed_nodes(session.connection_settings.context)
     ]
 
 

@@ -82,6 +82,12 @@ def node_hosts(context: Context | None) -> list[RemoteHost]:
     return [host for host in hosts_of(context).values() if host.node_id is not None] if context else []
 
 
+def listed_nodes(context: Context | None) -> list[tuple[int, str, Sequence[str]]]:
+    """Return the id, the machine's name and the roles of each node, without reading the SSH configuration."""
+    machines = merged_fields(context).items() if context else ()
+    return [(int(fields["node_id"]), name, fields.get("roles", ())) for name, fields in machines if "node_id" in fields]
+
+
 def merged_fields(context: Context) -> dict[str, dict[str, Any]]:
     """The fields of each machine as the file states them, merged with `node_defaults`."""
     return {name: _merged(context.node_defaults, fields) for name, fields in context.nodes.items()}

@@ -1,4 +1,4 @@
-"""The SSH configuration of a machine, as `ssh -G` resolves it. Without a working ssh, paramiko reads `~/.ssh/config`.
+"""The SSH configuration of a machine, as `ssh -G` resolves it.
 
 ssh takes `~` from the account, and logctl from $HOME. Where the two differ, ssh is given the files under $HOME.
 """
@@ -7,14 +7,11 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
-from itertools import takewhile
 from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.common.files.sizes import SCRIPT_MAX_BYTES, read_file
 
 SshSettings = Mapping[str, Sequence[str]]
 """The values of each option, by its name in lower case."""
@@ -26,8 +23,6 @@ _ONLY_IN_OPENSSH: Final = (
     "KnownHostsCommand", "LocalForward", "PKCS11Provider", "RemoteCommand", "RemoteForward", "RevokedHostKeys",
     "SetEnv",
 )  # fmt: skip
-_MAX_INCLUDE_DEPTH: Final = 16
-_NO_HOST: Final = "Host !*"
 
 
 class SshDestination(NamedTuple):
@@ -74,21 +69,17 @@ class SshHost(NamedTuple):
 
 
 def ssh_host(destination: SshDestination) -> SshHost:
-    """Return the machine that ssh would reach. Raises UsageError for a configuration that cannot be read."""
-    path = os.path.expanduser(_FILE)
-    if not os.path.exists(path):
+    """Return the machine that ssh would reach. Without `~/.ssh/config`, ssh is not needed. Raises UsageError if ssh
+    cannot resolve that file, which may name another address or a jump host."""
+    if not os.path.exists(os.path.expanduser(_FILE)):
         return SshHost(destination.name, destination.port or SSH_PORT, destination.user)
     found = openssh_host(destination)
     if isinstance(found, SshHost):
         return found
-    try:
-        config = _PlainConfig(path, destination)
-        return _host(destination, config.settings(), config.skipped)
-    except (OSError, ValueError) as error:
-        raise UsageError(
-            f"{_FILE} cannot be applied to host {destination.name}: {error}; {found}",
-            f"make `ssh -G {destination.name}` work: install OpenSSH's client, or correct the file",
-        ) from None
+    raise UsageError(
+        f"{_FILE} cannot be applied to host {destination.name}: {found}",
+        f"make `ssh -G {destination.name}` work: install OpenSSH's client, or correct the file",
+    )
 
 
 def openssh_host(destination: SshDestination) -> SshHost | str:
@@ -142,89 +133,6 @@ def _resolved(command: tuple[str, ...], destination: SshDestination, stamp: tupl
     return _host(destination, settings)
 
 
-class _PlainConfig:
-    """The configuration as paramiko reads it. `Include` and `Match exec` are resolved here, because paramiko ignores
-    the former and gives logctl's stdin to the latter. `skipped` names the criteria that only OpenSSH can decide, such
-    as `Match tagged`; their sections do not apply."""
-
-    def __init__(self, path: str, destination: SshDestination) -> None:
-        """Read the file. Raises OSError and ValueError."""
-        self._destination = destination
-        self.skipped: set[str] = set()
-        self._folder = os.path.dirname(path)
-        given = {"User": destination.user, "Port": destination.port}
-        self._lines = [f"{name} {value}" for name, value in given.items() if value]
-        self._read(path, "Host *", 0)
-
-    def settings(self, *more_lines: str) -> SshSettings:
-        """Return the machine's settings from the lines read so far. Raises ValueError."""
-        from paramiko import SSHConfig, SSHException
-
-        try:
-            found = SSHConfig.from_text("\n".join([*self._lines, *more_lines])).lookup(self._destination.name)
-        except (SSHException, KeyError) as error:
-            raise ValueError(f"an option is missing or wrong: {error}") from None
-        return {name: value if isinstance(value, list) else [value or "none"] for name, value in found.items()}
-
-    def _read(self, path: str, section: str, depth: int) -> None:
-        if depth > _MAX_INCLUDE_DEPTH:
-            return
-        text = read_file(path, SCRIPT_MAX_BYTES).decode("utf-8-sig")
-        for keyword, written in re.findall(r"(?m)^[ \t]*(\w+)[ \t=]*([^\r\n]*)", text):
-            name = keyword.lower()
-            value = written if name == "proxycommand" or '"' in written else re.sub(r"\s+(#.*)?$", "", written)
-            if name in ("host", "match"):
-                section = self._match_line(value) if name == "match" else f"Host {value}"
-                self._lines.append(section)
-            elif name != "include":
-                self._lines.append(f"{name} {value}")
-            elif self._applies(section):
-                for included in self._files(value):
-                    self._read(included, section, depth + 1)
-                    self._lines.append(section)
-
-    def _files(self, patterns: str) -> list[str]:
-        from glob import glob
-
-        found = (sorted(glob(os.path.expanduser(pattern), root_dir=self._folder)) for pattern in _words(patterns))
-        return [os.path.join(self._folder, name) for names in found for name in names]
-
-    def _applies(self, section: str) -> bool:
-        return "applies" in self.settings(section, "Applies yes")
-
-    def _match_line(self, criteria: str) -> str:
-        """Return the `Match` line with its `exec` criteria decided."""
-        line, words = "Match host *", iter(_words(criteria))
-        for word in map(str.lower, words):
-            criterion = word.removeprefix("!")
-            if criterion in ("canonical", "final"):
-                line += f" {word}"
-            elif word == "all":
-                continue
-            elif criterion not in ("host", "originalhost", "user", "localuser", "exec"):
-                self.skipped.add(f"Match {criterion}")
-                return _NO_HOST
-            elif not (argument := next(words, "")):
-                raise ValueError(f"the line `Match {criteria}` lacks a value after `{word}`")
-            elif criterion != "exec":
-                line += f" {word} {shlex.quote(argument)}"
-            elif not self._applies(line) or self._succeeds(argument) == word.startswith("!"):
-                return _NO_HOST
-        return line
-
-    def _succeeds(self, command: str) -> bool:
-        from logctl.common.system.ssh_support import condition_holds, proxy_word
-
-        tokens = _tokens(self._destination, {name: found[0] for name, found in self.settings().items()})
-        return condition_holds(_expanded(command, {token: proxy_word(value) for token, value in tokens.items()}))
-
-
-def _words(text: str) -> list[str]:
-    """Split a value up to its comment. As in ssh, a backslash before a letter stays, as in a path of Windows."""
-    words = shlex.split(re.sub(r"""(\\[\\"' ])|\\""", lambda escape: escape[1] or r"\\", text))
-    return list(takewhile(lambda word: not word.startswith("#"), words))
-
-
 def _tokens(destination: SshDestination, values: Mapping[str, str]) -> dict[str, str]:
     """Return the values of %h and the other tokens."""
     from socket import gethostname
@@ -244,7 +152,7 @@ def _tokens(destination: SshDestination, values: Mapping[str, str]) -> dict[str,
     }
 
 
-def _host(destination: SshDestination, settings: SshSettings, skipped: Iterable[str] = ()) -> SshHost:
+def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
     """Interpret the settings. `ssh -G` leaves the tokens of keys and proxies unexpanded."""
     from logctl.common.system.ssh_support import proxy_word
 
@@ -274,7 +182,7 @@ def _host(destination: SshDestination, settings: SshSettings, skipped: Iterable[
         _expanded(command, {token: proxy_word(value) for token, value in tokens.items()}),
         under_home(values.get("controlpath", "")),
         alias,
-        (*ignored, *sorted(skipped)),
+        tuple(ignored),
     )
     forks = values.get("forkafterauthentication") == "yes"
     identities = tuple(map(path, settings.get("identityfile", ())))

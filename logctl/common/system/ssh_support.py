@@ -25,12 +25,6 @@ def ssh_environment() -> dict[str, str]:
     return dict(os.environ) if sys.platform == "win32" else {**os.environ, "SHELL": usable_shell()}
 
 
-def condition_holds(line: str) -> bool:
-    """Run the command of a `Match exec` without input, and return whether the command succeeded. Raises OSError."""
-    shell = None if sys.platform == "win32" else usable_shell()
-    return not subprocess.call(line, shell=True, executable=shell, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
-
-
 if sys.platform == "win32":
 
     def account_home() -> str | None:

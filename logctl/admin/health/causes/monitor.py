@@ -267,11 +267,6 @@ def _with_partition_sizes(evidence: Evidence, tiered: Mapping[tuple[str, int], i
 
 
 def _machines(session: Session) -> frozenset[int]:
-    from logctl.admin.contexts.inventory import hosts_of
+    from logctl.admin.contexts.inventory import listed_nodes
 
-    context = session.connection_settings.context
-    try:
-        hosts = hosts_of(context).values() if context is not None else ()
-    except LogctlError:
-        return frozenset()
-    return frozenset(host.node_id for host in hosts if host.node_id is not None)
+    return frozenset(node_id for node_id, _, _ in listed_nodes(session.connection_settings.context))

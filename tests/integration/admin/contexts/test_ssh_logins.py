@@ -76,11 +76,9 @@ def configure(server, tmp_path, monkeypatch):
     close_tunnels()
 
 
-@pytest.fixture(params=["openssh", "paramiko with ssh -G", "paramiko alone"])
+@pytest.fixture(params=["openssh", "paramiko"])
 def each_client(request, server, monkeypatch):
-    if request.param == "paramiko alone":
-        monkeypatch.setenv("PATH", "")
-    elif request.param != "openssh":
+    if request.param == "paramiko":
         monkeypatch.setattr("logctl.admin.contexts.openssh_login.HAS_UNIX_SOCKETS", False)
 
 
@@ -207,11 +205,19 @@ def test_a_passphrase_serves_both_hosts_and_the_next_login(configure, server):
         route.connect("127.0.0.1", free_port(), 30)
 
 
+@pytest.mark.usefixtures("configure")
+def test_a_tunnel_needs_neither_ssh_nor_a_configuration(server, tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    (tmp_path / ".ssh/config").unlink(missing_ok=True)
+    (tmp_path / ".ssh/key").rename(tmp_path / ".ssh/id_ed25519")
+    assert_carries(open_route(Context("far", ssh=f"{server.host}:{server.port}"), refuse_to_ask, 30))
+
+
 @pytest.mark.parametrize("use", [assert_carries, lambda route: close_tunnels()], ids=["connect", "close"])
 def test_a_write_is_the_first_to_meet_a_lost_jump_host(configure, server, monkeypatch, use):
     sockets, connect = [], socket.create_connection
     monkeypatch.setattr(socket, "create_connection", lambda *given: sockets.append(connect(*given)) or sockets[-1])
-    monkeypatch.setenv("PATH", "")  # paramiko alone
+    monkeypatch.setattr("logctl.admin.contexts.openssh_login.HAS_UNIX_SOCKETS", False)  # so paramiko logs in
     configure(f"{JUMP}\n{KEY}")
     route = log_in()
     [to_jump_host] = sockets

@@ -8,8 +8,8 @@ from unittest.mock import ANY
 import pytest
 from support.clusters.ssh_server import SshServer, make_key
 
-from logctl.admin.contexts.contexts import path
-from logctl.admin.contexts.inventory import RemoteHost, inventory, jump_host
+from logctl.admin.contexts.contexts import load, path
+from logctl.admin.contexts.inventory import RemoteHost, inventory, jump_host, listed_nodes
 from logctl.admin.contexts.known_hosts import KnownHosts
 from logctl.admin.contexts.target import refuse_to_ask
 from logctl.admin.remote.events import RemoteDone
@@ -65,6 +65,13 @@ def test_a_file_that_makes_no_sense_is_named(folder: Path) -> None:
     (folder / "config").write_text("Host a\n  Port many\n")
     with pytest.raises(UsageError, match=r"~/.ssh/config cannot be applied to host a: .*'many'"):
         hosts_with("      a:\n")
+
+
+def test_the_listed_nodes_are_known_without_a_working_ssh(folder: Path) -> None:
+    hosts_with("      a: {node_id: 1, roles: [broker]}\n      b:\n")
+    (folder / "config").write_text("Port many\n")
+    [(node_id, name, roles)] = listed_nodes(load().named("prod"))
+    assert (node_id, name, list(roles)) == (1, "a", ["broker"])
 
 
 def test_a_machine_is_reached_through_those_that_the_file_names(server: SshServer, folder: Path) -> None:
