@@ -119,7 +119,7 @@ def for_topics(
     """Build one change for the named topics and the topics that match the patterns. Raises UsageError.
 
     `only` narrows what the patterns select. `is_optional`: `build` decides what an empty selection means.
-    `takes_patterns`: `build` accepts a pattern in place of a name, as a few released commands do.
+    `takes_patterns`: `build` accepts a pattern in place of a name, as a few commands do.
     """
     if not (names or patterns or is_optional):
         raise UsageError("no topic was named", "name a topic, or give --matching PATTERN")
