@@ -29,7 +29,7 @@ NOTHING_THERE: Final = {
     "topic describe --topic-id": "no topic has the id",
 }
 """Lines about something that a cluster has only for a moment -> what they then say."""
-CHANGES: Final = re.compile(r" (create|alter|add-partitions|delete|reset|delete-offsets|trim|verify|produce)\b")
+CHANGES: Final = re.compile(r" (create|alter|delete|reset|delete-offsets|trim|verify|produce)\b")
 """What makes it necessary to prepare the next line, and the line itself."""
 NEEDS_NEW_TOPIC: Final = re.compile("--broker-id|--key-format long")
 """Lines that need replicas on every broker, or a topic without the keys of earlier lines."""
