@@ -1,4 +1,4 @@
-"""All commands follow the grammar in CONTRIBUTING.md. The exceptions are released, and their lists may only shrink."""
+"""All commands follow the grammar in CONTRIBUTING.md. The manual shows the exceptions, whose lists may only shrink."""
 
 from collections import defaultdict
 

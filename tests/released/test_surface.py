@@ -26,11 +26,11 @@ class Break(NamedTuple):
 
 
 BREAKS: Final[list[Break]] = [
-    # Break(
-    #     names=("command topic list: --idle", "python kafka.topic.list(): idle"),
-    #     gain="One command judges all unused resources.",
-    #     step="Replace `topic list --idle` with `cluster unused`.",
-    # ),
+    Break(
+        names=("command partition moves", "csv partition moves", "json partition moves *"),
+        gain="One command shows the moves, together with their reassignments and throttles.",
+        step="Replace `partition moves` with `reassign status`",
+    ),
 ]
 
 

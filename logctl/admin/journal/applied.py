@@ -43,7 +43,7 @@ class Applied(NamedTuple):
     name: str
     values: Values = MappingProxyType({})
     is_complete: bool = False
-    """The file manages all settings. Only release 0.7.0 reads this field."""
+    """The file manages all settings. Release 0.8.0 reads this field, so it is still written."""
     unconfirmed: Values = MappingProxyType({})
     """The earlier values of the fields that an unfinished apply was changing."""
     declared: Sequence[str] = ()
