@@ -1,6 +1,6 @@
 """Finds the header row and the separator of a table, from its first lines.
 
-The header row is the first row, apart from Excel's `sep=` and PowerShell's `#TYPE`. Rows with a single cell above a
+The header row is the first row, apart from Excel's `sep=` and PowerShell's `#TYPE`. Rows with only a first cell above a
 wider table are titles if something shows it: an option names a column of the wider row, an empty row stands above that
 row, the titles are padded with separators, or that row has a name above a column of numbers or dates.
 
@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import UsageError
 from logctl.common.files.csv_rows import NO_SEPARATOR, Dialect, Row, dialect_of, rows_of, unquoted_rows
 
-_PREAMBLE: Final = re.compile(rb'"?(?:sep=([!#-~\t ])|#TYPE [\w.+`]+[^\r\n]*?)"?[,;\t]*[\r\n]*', re.IGNORECASE)
+_PREAMBLE: Final = re.compile(rb'"?(?:(?i:sep)=([!#-~\t ])|#TYPE [\w.+`]+[^\r\n]*?)"?[,;\t]*[\r\n]*')
 _TITLE_LINES_MAX: Final = 20
 _SAMPLED_LINES: Final = 1000
 _SAMPLED_BYTES: Final = 1 << 20
@@ -125,7 +125,7 @@ def _below_titles(lines: Sequence[bytes], start: int, declared: Dialect | None, 
         except UsageError:  # an unreadable row may be the header row
             continue
         rows = _sample(lines, at, dialect)
-        if not rows or rows[0].line != at + 1 or any(_filled(title) > 1 for title in titles):
+        if not rows or rows[0].line != at + 1 or any("".join(title.cells[1:]).strip() for title in titles):
             continue
         header, *below = rows
         if _has_column(header, wanted) and (not titles or _filled(header) > 1):

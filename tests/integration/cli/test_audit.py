@@ -309,7 +309,7 @@ def test_a_damaged_plan_changes_nothing(shell: Shell, name: str, old: str, new: 
 def test_an_unreadable_file_is_reported(shell: Shell, tmp_path: Path) -> None:
     assert "no such file or directory" in shell("topic", "create", "--plan", str(tmp_path / "none"), code=2).err
     (tmp_path / "bytes").write_bytes(b"\xff\xff")
-    assert "is not valid UTF-8" in shell("topic", "create", "--plan", str(tmp_path / "bytes"), code=2).err
+    assert "is not UTF-8" in shell("topic", "create", "--plan", str(tmp_path / "bytes"), code=2).err
 
 
 # -- guards ------------------------------------------------------------------------------------------------------------

@@ -197,7 +197,9 @@ def test_a_first_row_that_may_be_data_is_refused(table: str) -> None:
     assert len(load(table.encode(), header=HeaderOptions(1))) == table.count("\n")
 
 
-@pytest.mark.parametrize("table", ["name,town\nAda,Bern", "address1,n\n1 Main St,x", "id,type\n1,type", "a\na\nb"])
+@pytest.mark.parametrize(
+    "table", ["name,town\nAda,Bern", "address1,n\n1 Main St,x", "id,type\n1,type", "#type a,b\nx,y", "a\na\nb"]
+)
 def test_an_ordinary_header_row_is_not_refused(table: str) -> None:
     assert [list(row) for row in values(table.encode())] == [table.split("\n")[0].split(",")]
 
@@ -226,6 +228,7 @@ def test_only_the_chosen_columns_are_json() -> None:
         (b"Report\n\nname\nAda\n", {}, "line 1 may be a title"),
         (b"Gr\xf6\xdfe;Ort\nklein;Bern\ngross;Genf\n", {}, "line 1: the text is not UTF-8"),
         (b"id,name,n\n1,Ada,2\nTotal:,,2\n", {}, "line 3 is a row of totals"),
+        (b",town\nAda,Bern\nBob,Genf\n", {}, "line 2: column 1 has text, but no name"),
         (b"a,b\n\nc,d\n", {"header": HeaderOptions(2)}, "line 2, which --header-row names"),
         (b"a;n\nx;980\ny;1.250\n", {"json_columns": ("n",)}, "line 3: '1.250' .* is ambiguous"),
         (b"a,n\nx,1.250\n", {"json_columns": ("n",)}, "line 2: '1.250' .* is ambiguous"),

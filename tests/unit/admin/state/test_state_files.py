@@ -191,7 +191,7 @@ def test_files_and_folders(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match=r"there are no \.yaml"):
         load_state([str(tmp_path / "empty")])
     (tmp_path / "bytes.yaml").write_bytes(b"owner: \xff\n")
-    with pytest.raises(UsageError, match="not valid UTF-8"):
+    with pytest.raises(UsageError, match="not UTF-8"):
         load_state([str(tmp_path / "bytes.yaml")])
     (tmp_path / "nothing.yaml").write_text("# later\n")
     with pytest.raises(UsageError, match="no topics, ACLs or other resources are declared"):

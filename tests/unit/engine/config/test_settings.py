@@ -257,7 +257,7 @@ def test_a_file_that_is_not_there_or_is_no_text_is_refused(tmp_path: Path) -> No
         read_config(str(tmp_path / "none.yaml"))
     binary = tmp_path / "node.yaml"
     binary.write_bytes(b"node.id: \xff\n")
-    with pytest.raises(UsageError, match="is not valid UTF-8"):
+    with pytest.raises(UsageError, match="is not UTF-8"):
         read_config(str(binary))
 
 

@@ -65,7 +65,8 @@ def test_repeated_column_names_become_unique_and_others_stay():
 
 
 @pytest.mark.parametrize("form", [Format.TABLE, Format.WIDE, Format.JSON, Format.YAML, Format.CSV])
-def test_every_digit_and_no_control_character_is_written(written, form):
+def test_every_digit_and_no_control_character_is_written(written, form, monkeypatch):
+    monkeypatch.setattr("sys.stdout.isatty", lambda: form is Format.CSV)  # CSV in a file keeps its text
     text = written(form, [("\x1b[31m\u202e", Decimal(LONG))]).out
     assert LONG in text
     assert f"'{LONG}'" not in text
