@@ -1,5 +1,5 @@
-"""A running cluster of the previous release is upgraded one node at a time, while clients work. A cluster of an older
-release has to stop first."""
+"""A running cluster of the previous release is upgraded and rolled back one node at a time, while clients work.
+A cluster of an older release has to stop first."""
 
 import json
 from pathlib import Path
@@ -15,41 +15,46 @@ from logctl.local import local_nodes
 
 RELEASES = [path.parent.name for path in Path(__file__).parent.glob("v*/commit")]
 PREVIOUS = max(RELEASES, key=lambda name: [int(number) for number in name.removeprefix("v").split(".")])
+NODES = (1, 2, 3)
 pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("rolling upgrade")]
 
 
-def check_builds(folder, upgraded, count, version):
+def check_builds(folder, upgraded):
     """Each node is listed with its build, and the upgrade in progress does not spoil the health."""
     nodes = json.loads(folder.admin("node", "list", "-o", "json").out)["nodes"]
     versions = {node["id"]: node["build"]["version"] for node in nodes}
-    assert versions == {node: this_build().version if node in upgraded else version for node in range(1, count + 1)}
+    version = PREVIOUS.removeprefix("v")
+    assert versions == {node: this_build().version if node in upgraded else version for node in NODES}
     health = folder.admin("cluster", "health", "mixed-builds", "-o", "json").out
-    assert (f"{version} (commit unknown)" in health) == (len(upgraded) < count)
+    assert (f"{version} (commit unknown)" in health) == (0 < len(upgraded) < len(NODES))
 
 
-def upgrade(folder, node_ids, login, version):
-    """After each step every node leads a partition, and all others copy a record from it."""
-    count = len(node_ids)
-    for topic, min_isr in (("orders", 2), ("everywhere", count)):
-        shape = ("--partitions", count, "--replication-factor", count, "--config", f"min.insync.replicas={min_isr}")
-        folder.admin("topic", "create", topic, *shape)
-    with steady_load(folder.address, "orders", login):
-        for node_id in node_ids:
-            folder.manage("node", "stop", node_id)
-            folder.manage("node", "start", node_id, "--detach")
-            folder.wait_in_sync()
-            check_builds(folder, node_ids[: node_ids.index(node_id) + 1], count, version)
-            folder.admin("partition", "elect", "--preferred", "--all", "-y")
-            for partition in range(count):
-                folder.admin("record", "produce", "everywhere", "--partition", partition, stdin=b"x\n")
+def restart(folder, node_id, **program):
+    """Restart a node with a program. Afterwards every node leads a partition, and all others copy a record from it."""
+    folder.manage("node", "stop", node_id, **program)
+    folder.manage("node", "start", node_id, "--detach", **program)
+    folder.wait_in_sync()
+    folder.admin("partition", "elect", "--preferred", "--all", "-y")
+    for partition in range(len(NODES)):
+        folder.admin("record", "produce", "everywhere", "--partition", partition, stdin=b"x\n")
 
 
-def test_a_secured_cluster_of_the_previous_release(tmp_path):
+def test_a_secured_cluster_of_the_previous_release_is_upgraded_and_rolled_back(tmp_path):
     (program := tmp_path / "previous").mkdir()
+    previous = released_program(PREVIOUS, program)
     with data_folder(tmp_path / "secured") as folder:
-        folder.up("--nodes", 3, "--secure", **released_program(PREVIOUS, program))
+        folder.up("--nodes", len(NODES), "--secure", **previous)
         login = folder.add_user("shop", "secret", "--topic", "orders", "--group", "*")
-        upgrade(folder, (1, 2, 3), login, PREVIOUS.removeprefix("v"))
+        for topic, min_isr in (("orders", 2), ("everywhere", 3)):
+            shape = ("--partitions", 3, "--replication-factor", 3, "--config", f"min.insync.replicas={min_isr}")
+            folder.admin("topic", "create", topic, *shape)
+        with steady_load(folder.address, "orders", login):
+            for node_id in NODES:
+                restart(folder, node_id)
+                check_builds(folder, NODES[:node_id])
+            for node_id in NODES:
+                restart(folder, node_id, **previous)
+            check_builds(folder, ())
 
 
 def test_the_previous_release_is_the_last_recorded_release_before_this_one():
