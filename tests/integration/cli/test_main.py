@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 import sys
+from itertools import takewhile
 from typing import Any
 
 import pytest
@@ -48,10 +50,15 @@ def test_a_hostile_cluster_cannot_write_to_the_terminal(form: str) -> None:
 
     with ScriptedCluster() as cluster:
         cluster.answer("Metadata", answer)
-        done = run("topic", "list", "-o", form, bootstrap=cluster.bootstrap)
-    assert done.code == 0
-    assert not re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]", done.out)
-    assert "evil" in done.out
+        screen, terminal = os.openpty()
+        with open(screen, "rb", buffering=0) as reader, open(terminal, "wb") as writer:
+            words = command("topic", "list", "-o", form)
+            subprocess.run(words, stdout=writer, env=environment(cluster.bootstrap), timeout=60, check=True)
+            os.write(terminal, b"the end\n")
+            lines = takewhile(lambda line: line != b"the end\r\n", reader)
+            shown = b"".join(lines).decode().replace("\r\n", "\n")
+    assert not re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]", shown)
+    assert "evil" in shown
 
 
 def test_a_module_is_loaded_for_the_command_that_was_asked_for_and_no_other() -> None:

@@ -39,13 +39,13 @@ class Target(NamedTuple):
         wait_until(lambda: current() == state, f"the transaction to be {state}")
 
     @contextmanager
-    def producing(self, *flags: str) -> Iterator[subprocess.Popen[str]]:
+    def producing(self, *flags: str, first: str = "first") -> Iterator[subprocess.Popen[str]]:
         """A process that has written one record, and waits for more input."""
         words = ["record", "produce", self.name, "--transactional-id", self.name, "-b", self.cluster.bootstrap, *flags]
         pipes = {"stdin": subprocess.PIPE, "stderr": subprocess.PIPE}
         with subprocess.Popen([sys.executable, "-m", "logctl", *words], text=True, bufsize=1, **pipes) as process:
             try:
-                process.stdin.write("first\n")
+                process.stdin.write(f"{first}\n")
                 wait_until(lambda: self.values("read_uncommitted") == ["first"], "the first record")
                 yield process
             finally:
@@ -73,11 +73,15 @@ def test_the_input_is_committed_in_all_partitions(target: Target) -> None:
 @ONE_NODE
 @pytest.mark.parametrize(
     ("last", "code", "message"),
-    [("no separator", 2, "line 20001"), ("key:" + "x" * 1_100_000, 1, "input line 20001: partition 0 of")],
+    [("no separator", 2, "line 20002"), ("key:" + "x" * 1_100_000, 1, "input line 20002: partition 0 of")],
     ids=["invalid line", "refused record"],
 )
-def test_a_bad_last_line_aborts_the_records_before_it(target: Target, last: str, code: int, message: str) -> None:
-    errors = target.produce("\n".join([*LINES, last]), "-K", ":", "-p", "0", code=code)
+def test_a_bad_last_line_of_a_pipe_aborts_the_records_before_it(
+    target: Target, last: str, code: int, message: str
+) -> None:
+    with target.producing("-K", ":", "-p", "0", first="key:first") as process:  # a file would be checked beforehand
+        _, errors = process.communicate("\n".join([*LINES, last]), 120)
+        assert process.returncode == code
     assert message in errors
     assert f"the transaction was aborted: no record was committed in topic {target.name}" in errors
     target.await_state("CompleteAbort")
