@@ -23,6 +23,8 @@ def recoded(pieces: Iterable[bytes | None], encoding: str) -> Iterator[bytes | N
         if piece is None:
             yield None
             continue
+        if not last and piece.startswith(codecs.BOM_UTF8) and not codecs.lookup(encoding).name.startswith("utf-8"):
+            raise UsageError(f"line 1: a byte order mark shows that this is UTF-8, not {encoding}", "omit --encoding")
         state, reason = decoder.getstate(), ""
         try:
             text = decoder.decode(piece, final=not piece)

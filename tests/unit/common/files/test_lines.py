@@ -58,3 +58,11 @@ def test_an_invalid_byte_is_refused_with_its_line_after_the_text_before_it(size,
     with pytest.raises(UsageError, match=r"^line 3: "):
         taken.extend(recoded(cut("€\r\nb\r".encode(encoding) + rest, size), encoding))
     assert b"".join(filter(None, taken)) == "€\r\nb\r".encode()
+
+
+@pytest.mark.parametrize("encoding", ["windows-1252", "mac-roman", "utf-16-le"])
+def test_the_mark_of_utf_8_contradicts_another_named_encoding(encoding):
+    data = "Köln\n\n".encode("utf-8-sig")
+    with pytest.raises(UsageError, match=r"^line 1: .*byte order mark"):
+        joined(recoded(cut(data, 1000), encoding))
+    assert joined(recoded(cut(data, 1000), "UTF8")) == data
