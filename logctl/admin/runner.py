@@ -14,10 +14,11 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
+from logctl.admin.changes.consequence import NOT_UNDONE, Severity, Source
 from logctl.admin.changes.cordons import stopped_cordons, with_kept_cordons, without_cordons
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
@@ -25,9 +26,13 @@ from logctl.admin.changes.guard import (
     GuardDecision,
     GuardInputs,
     GuardVerdict,
+    HarmRefused,
     RulesCheck,
+    allow_hint,
     decide,
+    harm_refusal,
     rules_refusal,
+    unallowed,
 )
 from logctl.admin.changes.operation import (
     SAVE_FIRST,
@@ -42,7 +47,7 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, o
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
-from logctl.admin.effects.assessment import assess
+from logctl.admin.effects.assessment import as_assessed, assess
 from logctl.admin.effects.safeguards import with_safeguards
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
 from logctl.admin.journal.team_topics import discover_ahead, may_be_shared
@@ -67,11 +72,12 @@ if TYPE_CHECKING:
 
 class Confirmation(NamedTuple):
     """The operator's confirmation of the change: `yes`, or the `name` that a guarded context asks for. `can_ask`: there
-    is a terminal for questions."""
+    is a terminal for questions. `allowed`: the kinds of harm that --allow or an answer has allowed."""
 
     yes: bool = False
     name: str | None = None
     can_ask: bool = False
+    allowed: frozenset[str] = frozenset()
 
 
 class Origin(NamedTuple):
@@ -116,19 +122,30 @@ class ChangeRun:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
         doubts = validate_plan(self.whole_plan, self.session, self._left)
         self.estimate()
-        known = self.plan.consequences or ()
-        self.plan = self.plan._replace(consequences=(*(doubt for doubt in doubts if doubt not in known), *known))
+        self.plan = self.plan.with_consequences(doubt._replace(source=Source.ESTIMATE) for doubt in doubts)
 
     def estimate(self, *, warnings_only: bool = False) -> None:
-        """Add the consequences to the plan: all for a preview, or only the warnings, which cost fewer requests."""
-        if self.plan.consequences is None:
+        """Add the estimates to the plan: all for a preview, or only the warnings, which cost fewer requests."""
+        lowest = Severity.WARNING if warnings_only and self.plan.steps else Severity.NOTE
+        if self.plan.estimated is None or self.plan.estimated > lowest:
             from logctl.admin.effects.estimates import consequences_of
 
-            consequences = consequences_of(self.plan, self.session, warnings_only=warnings_only)
-            self.plan = self.plan._replace(consequences=consequences)
+            estimates = consequences_of(self.plan, self.session, warnings_only=warnings_only)
+            self.plan = self.plan.with_estimates(estimates, lowest)
+
+    def check_dry_run(self, allowed: Collection[str]) -> None:
+        """Raise Declined if the site's rules or the plan's consequences would refuse the plan."""
+        self.estimate(warnings_only=True)
+        check_dry_run(self.session, self.plan, allowed)
+
+    def settle(self, allowed: Collection[str] = ()) -> None:
+        """Conclude a plan without steps. Raises HarmRefused if its aim is not met."""
+        self.check_dry_run(allowed)
+        self.conclude()
 
     def guard_decision(self, answer: Confirmation) -> GuardDecision:
         """Return whether the change may run, must be confirmed first, or is refused."""
+        self.estimate(warnings_only=True)
         if self.plan.unprompted_refusal and not (answer.can_ask or self._was_asked):
             answer = answer._replace(yes=True)  # so that the refusal does not advise -y, which would not help
         decision = guard_decision(self.session, self.plan, answer)
@@ -140,7 +157,7 @@ class ChangeRun:
     def events(self, answer: Confirmation) -> Generator[Event]:
         """Execute the steps and verify them, yielding what happens. Raises Declined when the answer does not confirm
         them, Cancelled after `cancel`, and otherwise as `execute`."""
-        session = self.session
+        session = self.session._replace(allowed=self.session.allowed | answer.allowed | self.plan.allowed)
         if session.deadline.cancelled:
             raise Cancelled("the operation was cancelled; nothing was changed")
         decision = GuardDecision(GuardVerdict.GO)
@@ -149,7 +166,7 @@ class ChangeRun:
         refuse(decision)
         if self._was_asked:
             session.deadline.renew()  # the time that the operator took for the answer does not count
-        recorder = self._recorder(decision.broken_rules)
+        recorder = self._recorder(decision.broken_rules, session.allowed)
         if recorder is None:
             yield Unjournalled(
                 "LOGCTL_JOURNAL=off: this change is not in the audit journal, and cannot be resumed or undone"
@@ -203,7 +220,7 @@ class ChangeRun:
         """Stop as soon as possible."""
         self.session.deadline.cancel()
 
-    def _recorder(self, broken_rules: tuple[str, ...]) -> Recorder | None:
+    def _recorder(self, broken_rules: tuple[str, ...], allowed: frozenset[str]) -> Recorder | None:
         if os.environ.get("LOGCTL_JOURNAL", "").lower() in ("off", "no", "0"):
             if broken_rules:
                 message = "the rules cannot be overridden without the audit journal, which keeps the reason"
@@ -223,14 +240,17 @@ class ChangeRun:
             brokers=session.cluster.some_addresses(),
             override_reason=target.override_rules,
             broken_rules=broken_rules,
+            allowed=tuple(sorted({entry.kind for entry in self.plan.consequences if entry.refuses} & allowed)),
         )
         journal = journal_to_write(session, self.whole_plan)
         if self.origin.resumes is not None:
             return journal.resume(self.origin.resumes, circumstances, self.step_numbers)
-        plan = self.whole_plan
+        plan = self.whole_plan._replace(allowed=allowed)
         if self.origin.undoes:  # see `JournalledPlan.not_undone`
             others = (warning for warning in plan.warnings if warning not in plan.not_undone)
-            plan = plan._replace(warnings=plan.not_undone, summary=(*plan.summary, *others))
+            left = tuple(entry for entry in plan.consequences if entry.kind == NOT_UNDONE)
+            rest = (entry.sentence for entry in plan.consequences if entry.severity and entry.kind != NOT_UNDONE)
+            plan = plan._replace(warnings=plan.not_undone, consequences=left, summary=(*plan.summary, *others, *rest))
         return journal.begin(plan, circumstances)
 
 
@@ -340,7 +360,7 @@ def _assessed(run: ChangeRun, wants: SnapshotRequest, seen: Snapshot) -> ChangeR
     run.whole_plan = run.plan._replace(steps=steps, changes=run.whole_plan.changes)
     for kind in () if run.origin.resumes else plan_kinds(run.plan):
         if kind.check_assessed:
-            run.plan = kind.check_assessed(run.plan, run.session)
+            run.plan = as_assessed(kind.check_assessed(run.plan, run.session), run.plan.consequences)
     return run
 
 
@@ -445,13 +465,21 @@ def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardD
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
     known = guard_inputs(session.guard, session.context, session.expected_cluster_id, answer)
-    return decide(plan, known._replace(rules=_checked_rules(session, plan)))
+    return decide(plan, known._replace(rules=_checked_rules(session, plan), allowed=known.allowed | session.allowed))
 
 
 def check_rules(session: Session, plan: Plan, override_hint: str = "") -> None:
-    """Raise Declined if the site's rules would refuse the plan. This is the part of the guard that a dry run has."""
+    """Raise Declined if the site's rules would refuse the plan."""
     if plan.steps and (refusal := rules_refusal(plan, _checked_rules(session, plan))):
         refuse(refusal, override_hint)
+
+
+def check_dry_run(session: Session, plan: Plan, allowed: Collection[str]) -> None:
+    """Raise Declined if the site's rules or the plan's consequences would refuse the plan, with all reasons."""
+    broken = rules_refusal(plan, _checked_rules(session, plan)) if plan.steps else None
+    harms = unallowed(plan, {*allowed, *session.allowed})
+    if refusal := harm_refusal(plan, harms, [broken] if broken else []) if harms else broken:
+        refuse(refusal)
 
 
 def _checked_rules(session: Session, plan: Plan) -> RulesCheck:
@@ -485,13 +513,20 @@ def guard_inputs(level: str, context: str | None, expected_cluster_id: str | Non
         interactive=answer.can_ask,
         read_only=is_read_only_shell(),
         expected_cluster_id=expected_cluster_id,
+        allowed=answer.allowed,
     )
 
 
-def refuse(decision: GuardDecision, override_hint: str = "") -> None:
+def refuse(
+    decision: GuardDecision, override_hint: str = "", way_to_allow: Callable[[list[str]], str] = allow_hint
+) -> None:
     """Raise Declined if the decision is a refusal. `override_hint` replaces the shell's hint for a broken rule."""
-    if decision.verdict is GuardVerdict.REFUSE:
-        raise Declined(decision.sentence, override_hint if override_hint and decision.broken_rules else decision.hint)
+    if decision.verdict is not GuardVerdict.REFUSE:
+        return
+    hint = override_hint if override_hint and decision.broken_rules else decision.hint
+    if decision.harms:
+        raise HarmRefused(decision, "; ".join(filter(None, (hint, way_to_allow(decision.harm_kinds)))))
+    raise Declined(decision.sentence, hint)
 
 
 def _journalled_command(command: str) -> str:

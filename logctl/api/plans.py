@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from logctl.admin.changes import operation
 from logctl.admin.changes.account import ChangeAccount
-from logctl.admin.changes.consequence import ListedConsequence
+from logctl.admin.changes.consequence import ListedConsequence, Severity
 from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.preview import note_sentences, preview, warning_sentences
 from logctl.admin.changes.risk import Risk
@@ -209,7 +209,7 @@ class Plan(BasePlan):
             raise
 
     def _assessed(self) -> operation.Plan:
-        if self._plan.consequences is None:
+        if self._plan.estimated is not Severity.NOTE:
             with self._session() as session:
                 run = self._run_in(session)
                 run.estimate()

@@ -14,7 +14,7 @@ class OptionGroup(NamedTuple):
 
 
 COMMON_GROUPS: Final = (
-    OptionGroup("Change", "dry-run yes verbose exit-code plan confirm override-rules", True),
+    OptionGroup("Change", "dry-run yes verbose exit-code plan confirm allow override-rules", True),
     OptionGroup("Output", "output columns sort filter no-headers watch schema", True),
     OptionGroup(
         "Connection", "bootstrap-server context command-config command-property registry connect timeout trace", True

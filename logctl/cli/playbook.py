@@ -429,7 +429,7 @@ def _carry_out(
         output.note("nothing was changed: this was a dry run")
         return Exit.CHANGES if call.flags.exit_code and whole.steps else Exit.DONE
     if whole.steps:
-        confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
+        confirm_plan(session, whole, call.flags)
     session.deadline.renew()
     account = PlaybookAccount(call.flags.form)
     going = PlaybookRun(session, playbook, values, _front(call, session, playbook, account, approve))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final, Protocol
 
+from logctl.admin.changes.consequence import Source
 from logctl.admin.changes.events import (
     ChangeIgnored,
     Event,
@@ -137,9 +138,9 @@ class ChangeAccount:
 
     def document(self) -> dict[str, Any]:
         """Return the result as `-o json` prints it."""
-        consequences = concealed([entry.document() for entry in self.plan.consequences or ()])
+        consequences = concealed([entry.document() for entry in self.plan.consequences])
         checked = concealed([event.consequence.document() for event in self._remaining])
-        remaining = checked if self.plan.steps else consequences
+        remaining = checked if self.plan.steps else [one for one in consequences if one["source"] == Source.ESTIMATE]
         return {
             "id": self.plan_id,
             "title": self.plan.title,

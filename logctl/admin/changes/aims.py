@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.consequence_classes import ConsequenceClass
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -24,10 +25,17 @@ def check_aims(plan: Plan, session: Session) -> Iterator[Remains]:
     for check in filter(None, dict.fromkeys(resource_kind(kind).check_aim for kind in kinds)):
         deadline = Deadline(_TIMEOUT_S, whole=session.deadline)
         try:
-            yield from check(plan, session._replace(deadline=deadline))
+            yield from (_judged(event, session) for event in check(plan, session._replace(deadline=deadline)))
         except LogctlError as error:
             yield Remains(warning("unknown", f"the result could not be checked: {error.message}"))
         session.deadline.extend(deadline.elapsed_s)
+
+
+def _judged(event: Remains, session: Session) -> Remains:
+    """Return the event, which fails the change if its kind is an unmet aim that was not allowed."""
+    if event.consequence.category is not ConsequenceClass.UNMET:
+        return event
+    return event._replace(fails=event.consequence.kind not in session.allowed)
 
 
 def contested(plan: Plan) -> dict[Resource, Consequence]:
@@ -36,7 +44,7 @@ def contested(plan: Plan) -> dict[Resource, Consequence]:
     return {
         resource: entry
         for kind in {resource.kind for resource in resources}
-        for entry in plan.consequences or ()
+        for entry in plan.consequences
         if entry.kind == resource_kind(kind).contested_by
         if (resource := Resource(kind, entry.fields[kind])) in resources
     }

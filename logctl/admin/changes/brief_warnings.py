@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence
@@ -49,16 +49,37 @@ def merged_by_partition(warnings: Iterable[str]) -> list[str]:
 
 
 def merged_by_kind(consequences: Iterable[Consequence]) -> list[Consequence]:
-    """Replace the warnings that repeat for each group or topic with one warning that names those resources."""
+    """Replace the warnings that repeat for each group, topic or partition with one warning that names those resources."""
     similar: dict[object, list[Consequence]] = {}
     for index, entry in enumerate(consequences):
-        similar.setdefault((entry.kind, entry.label) if entry.kind in _PLURALS else index, []).append(entry)
+        key: object = index
+        if entry.kind in _PLURALS:
+            key = entry.kind, entry.label
+        elif entry.severity and entry.fields.keys() >= {"topic", "partition"}:
+            key = entry.kind, entry.label, entry.advice
+        similar.setdefault(key, []).append(entry)
     merged = []
     for entries in similar.values():
         first = entries[0]
-        if len(entries) > 1:
+        if len(entries) > 1 and first.kind not in _PLURALS:
+            first = _with_other_partitions(first, entries[1:])
+        elif len(entries) > 1:
             field, plural = _PLURALS[first.kind]
             names = join_names((entry.fields[field] for entry in entries), _NAMES_SHOWN)
             first = first._replace(message=plural.format(names=names, effect=first.message.partition("; ")[2]))
         merged.append(first)
     return merged
+
+
+def _with_other_partitions(first: Consequence, others: Sequence[Consequence]) -> Consequence:
+    """Return the first warning, which names the partitions of the others, and says whether its figures hold there."""
+
+    def figures(entry: Consequence) -> dict[str, object]:
+        return {name: value for name, value in entry.fields.items() if name not in ("topic", "partition")}
+
+    names: dict[bool, dict[str, None]] = {True: {}, False: {}}
+    for entry in others:
+        names[figures(entry) == figures(first)][f"{entry.fields['topic']}:{entry.fields['partition']}"] = None
+    clauses = {"likewise for": names[True], "with other numbers also for": names[False]}
+    more = (f"{lead} {join_names(places)}" for lead, places in clauses.items() if places)
+    return first._replace(message="; ".join((first.message, *more)))

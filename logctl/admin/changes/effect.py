@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Observe, Resource, State
 
@@ -33,7 +34,7 @@ class Effect(NamedTuple):
     """One thing that a step does. A step has the highest risk of its effects."""
 
     risk: Risk = Risk.SAFE
-    warning: str = ""
+    warning: Consequence | str = ""
     resource: Resource | None = None
     """The existing resource that is changed, if a site's rules can protect such a resource."""
     deletes: bool = False

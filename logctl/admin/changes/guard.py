@@ -13,17 +13,24 @@ A plan that is taken over from another machine needs -y or a yes even if it is s
 
 A change that breaks the site's rules (admin/rules) is refused unless a reason overrides the rules. The reason replaces
 no confirmation, and does not help while a context's rules cannot be read.
+
+A warning whose kind has the class harm or unmet (`consequence_classes.txt`) refuses the plan, unless that kind is
+allowed. A terminal asks about each such kind instead, but -y and --confirm only mean "do not ask", and allow none.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterable, Sequence
 from enum import Enum
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.brief_warnings import merged_by_kind
+from logctl.admin.changes.consequence import Consequence
+from logctl.admin.changes.consequence_classes import ConsequenceClass
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource
-from logctl.common.errors import LogctlError
+from logctl.common.errors import Declined, LogctlError
 
 NONE: Final = "none"
 CONFIRM: Final = "confirm"
@@ -31,6 +38,8 @@ TYPE_NAME: Final = "type-name"
 READ_ONLY: Final = "read-only"
 LEVELS: Final = (NONE, CONFIRM, TYPE_NAME, READ_ONLY)
 _RULES_SHOWN: Final = 5
+_HARMS_SHOWN: Final = 10
+"""Of each kind."""
 
 
 class GuardVerdict(Enum):
@@ -42,13 +51,32 @@ class GuardVerdict(Enum):
 
 class GuardDecision(NamedTuple):
     """The verdict; `sentence` and `hint` of a refusal; `name`: what must be typed where the verdict is ASK_NAME.
-    `broken_rules`: the rules that cause the refusal, or that are overridden."""
+    `broken_rules`: the rules that cause the refusal, or that are overridden. `harms`: the consequences that cause the
+    refusal, or that must be asked about first. `reasons`: each reason of a refusal that has several."""
 
     verdict: GuardVerdict
     sentence: str = ""
     hint: str = ""
     name: str = ""
     broken_rules: tuple[str, ...] = ()
+    harms: tuple[Consequence, ...] = ()
+    reasons: tuple[str, ...] = ()
+
+    @property
+    def harm_kinds(self) -> list[str]:
+        return list(dict.fromkeys(harm.kind for harm in self.harms))
+
+
+class HarmRefused(Declined):
+    """A plan would do harm that was not allowed, or would miss its aim. `kinds`: what --allow would have to name."""
+
+    def __init__(self, decision: GuardDecision, hint: str) -> None:
+        super().__init__(decision.sentence, hint)
+        self.harms, self.kinds = decision.harms, decision.harm_kinds
+        self.lines = decision.reasons
+
+    def document(self) -> dict[str, object]:
+        return {**super().document(), "allow": self.kinds}
 
 
 class RulesCheck(NamedTuple):
@@ -65,7 +93,7 @@ class GuardInputs(NamedTuple):
 
     `level`: one of LEVELS; an unknown one counts as read-only. `confirmed`: the NAME of --confirm. `interactive`: there
     is a terminal for questions. `read_only`: LOGCTL_READ_ONLY=1. `expected_cluster_id`: of the context, where
-        it has one.
+        it has one. `allowed`: the kinds of harm that the operator has allowed.
     """
 
     level: str = NONE
@@ -76,12 +104,71 @@ class GuardInputs(NamedTuple):
     read_only: bool = False
     expected_cluster_id: str | None = None
     rules: RulesCheck = RulesCheck()
+    allowed: frozenset[str] = frozenset()
 
 
 def decide(plan: Plan, inputs: GuardInputs) -> GuardDecision:
     """Decide whether the plan may run, needs a confirmation, or is refused."""
-    refusal = _forbidden(plan, inputs) or rules_refusal(plan, inputs.rules)
-    return refusal or _confirmation_needed(plan, inputs)._replace(broken_rules=inputs.rules.broken)
+    if forbidden := _forbidden(plan, inputs):
+        return forbidden
+    needed = _confirmation_needed(plan, inputs)._replace(broken_rules=inputs.rules.broken)
+    broken = rules_refusal(plan, inputs.rules)
+    if not (harms := unallowed(plan, inputs.allowed)):
+        return broken or needed
+    others = [decision for decision in (broken, needed) if decision and decision.verdict is GuardVerdict.REFUSE]
+    if others or not inputs.interactive or inputs.yes or inputs.confirmed is not None:
+        return harm_refusal(plan, harms, others)
+    return needed._replace(
+        verdict=GuardVerdict.ASK if needed.verdict is GuardVerdict.GO else needed.verdict, harms=harms
+    )
+
+
+def unallowed(plan: Plan, allowed: Collection[str]) -> tuple[Consequence, ...]:
+    """Return the consequences that refuse the plan. A plan without steps does no harm, but can miss its aim."""
+    if plan.stages:
+        return tuple(harm for stage in plan.stages for harm in unallowed(stage, {*allowed, *plan.allowed}))
+    return tuple(
+        entry
+        for entry in plan.consequences
+        if entry.refuses and entry.kind not in allowed and entry.kind not in plan.allowed
+        if plan.steps or entry.category is ConsequenceClass.UNMET
+    )
+
+
+def harm_refusal(plan: Plan, harms: Sequence[Consequence], others: Sequence[GuardDecision] = ()) -> GuardDecision:
+    """Return the refusal of these harms, together with the plan's other refusals. The hint has the harmless ways, and
+    `allow_hint` the rest."""
+    sentences = [sentence for kind in by_kind(harms).values() for sentence in harm_sentences(kind)]
+    reasons = [f"cannot {plan.title}: {sentence}" for sentence in sentences[:1]] + sentences[1:]
+    ways = (next(filter(None, (harm.advice for harm in kind)), "") for kind in by_kind(harms).values())
+    return GuardDecision(
+        GuardVerdict.REFUSE,
+        "; ".join((*reasons, *(other.sentence for other in others))),
+        "; ".join(dict.fromkeys(filter(None, (*ways, *(other.hint for other in others))))),
+        broken_rules=tuple(rule for other in others for rule in other.broken_rules),
+        harms=tuple(harms),
+        reasons=(*reasons, *(other.sentence for other in others)),
+    )
+
+
+def by_kind(harms: Iterable[Consequence]) -> dict[str, list[Consequence]]:
+    grouped: dict[str, list[Consequence]] = {}
+    for harm in harms:
+        grouped.setdefault(harm.kind, []).append(harm)
+    return grouped
+
+
+def harm_sentences(harms: Sequence[Consequence]) -> list[str]:
+    """Return the first few sentences about one kind of harm, without their advice, and count the others."""
+    sentences = list(dict.fromkeys(harm._replace(advice="").sentence for harm in merged_by_kind(harms)))
+    if (more := len(sentences) - _HARMS_SHOWN) > 1:
+        sentences[_HARMS_SHOWN:] = [f"and {more:,} more of the kind {harms[0].kind}"]
+    return sentences
+
+
+def allow_hint(kinds: Iterable[str]) -> str:
+    """Return the shell's way to allow these kinds."""
+    return f"to proceed anyway, add {' '.join(f'--allow {kind}' for kind in kinds)}"
 
 
 def rules_refusal(plan: Plan, rules: RulesCheck) -> GuardDecision | None:

@@ -8,12 +8,12 @@ file. States are plain dictionaries of what can be observed; None stands for "do
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import chain
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol, runtime_checkable
 
-from logctl.admin.changes.consequence import Consequence, Severity
+from logctl.admin.changes.consequence import Consequence, Severity, Source, distinct
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic, merged
 from logctl.admin.contexts.session import Session
@@ -121,8 +121,12 @@ class Plan(NamedTuple):
     wants: SnapshotRequest = SnapshotRequest()
     summary: tuple[str, ...] = ()
     """What all steps together amount to, where the steps do not show that."""
-    consequences: tuple[Consequence, ...] | None = None
-    """None until they are estimated. They hold current figures, so a stored plan gets new consequences."""
+    consequences: tuple[Consequence, ...] = ()
+    """All warnings and notes: of the planner, of the last assessment, and of the estimates."""
+    estimated: Severity | None = None
+    """The lowest severity that the estimates have looked for; None before they have run."""
+    allowed: frozenset[str] = frozenset()
+    """The kinds of harm that the command's own arguments allow, such as --blocking."""
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     """The URLs and the identities of the services that the plan was made for."""
@@ -148,6 +152,29 @@ class Plan(NamedTuple):
     effects: tuple[Effect, ...] = ()
     transitions: tuple[TopicTransition, ...] = ()
     """The assessment adds the effects and the topics' transitions, step by step. Neither is stored."""
+
+    def with_consequences(self, added: Iterable[Consequence]) -> Plan:
+        """Return the plan with these consequences after its own."""
+        return self._replace(consequences=distinct((*self.consequences, *added))) if (added := tuple(added)) else self
+
+    def allowing(self, *kinds: str) -> Plan:
+        """Return the plan with these kinds of harm allowed."""
+        return self._replace(allowed=self.allowed.union(kinds))
+
+    def with_estimates(self, estimates: Sequence[Consequence], lowest: Severity = Severity.NOTE) -> Plan:
+        """Return the plan with new estimates of at least this severity, in place of the earlier estimates and of the
+        consequences that they supersede."""
+        by_kind: dict[str, list[Consequence]] = {}
+        for entry in estimates:
+            by_kind.setdefault(entry.kind, []).append(entry)
+        kept = (
+            entry
+            for entry in self.consequences
+            if entry.source is not Source.ESTIMATE
+            and not any(estimate.supersedes(entry) for estimate in by_kind.get(entry.kind, ()))
+        )
+        new = (entry._replace(source=Source.ESTIMATE) for entry in estimates if entry.severity >= lowest)
+        return self._replace(consequences=(*new, *kept), estimated=lowest)
 
     def list_limit(self, usual: int) -> int:
         """Return how many items of a list an estimate examines. A plan of state files is reviewed whole."""
@@ -182,7 +209,7 @@ class Plan(NamedTuple):
 
     def document_warnings(self) -> list[str]:
         """Return the `warnings` of JSON output: the plan's own, then the consequences that are warnings."""
-        warnings = (entry for entry in self.consequences or () if entry.severity is Severity.WARNING)
+        warnings = (entry for entry in self.consequences if entry.severity is Severity.WARNING)
         sentences = dict.fromkeys(entry.sentence for entry in warnings)
         return [*self.warnings, *(sentence for sentence in sentences if sentence not in self.warnings)]
 
@@ -194,6 +221,8 @@ class Plan(NamedTuple):
             aims["state_files"] = {"applied": files.applied, "forgotten": files.forgotten, "on_drift": files.on_drift}
         if files and files.chosen_reverts:
             aims["reverted_drift"] = list(files.chosen_reverts)
+        if self.allowed:
+            aims["allowed"] = sorted(self.allowed)
         if self.assessed_warnings:
             aims["assessed_warnings"] = self.assessed_warnings
         document: dict[str, Any] = concealed(
@@ -276,6 +305,8 @@ def merge_plans(title: str, plans: Sequence[Plan], cluster_id: str | None = None
         steps=tuple(steps),
         notes=tuple(note for plan in plans for note in plan.notes),
         warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
+        consequences=distinct(entry for plan in plans for entry in plan.consequences),
+        allowed=frozenset().union(*(plan.allowed for plan in plans)),
         cluster_id=cluster_id,
         wants=wants._replace(settings=settings, configs=wants.configs or settings != wants.settings),
         summary=tuple(line for plan in plans for line in plan.summary),

@@ -6,10 +6,11 @@ that was edited by hand are found before any request to a cluster.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NoReturn
 
-from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.consequence import Consequence, Severity, Source, warning
+from logctl.admin.changes.consequence_classes import kind_rows
 from logctl.admin.changes.operation import (
     PLAN_VERSION,
     STATE_FILES_TITLE,
@@ -57,12 +58,15 @@ def plan_from(document: object, where: str) -> Plan:
     if aims.pop("reverted_drift", None):
         files = files._replace(chosen_reverts=node["aims"]["reverted_drift"].texts())
     assessed = node["aims"]["assessed_warnings"].texts() if aims.pop("assessed_warnings", None) else ()
+    allowed = node["aims"]["allowed"].texts() if aims.pop("allowed", None) else ()
     return Plan(
         title=node["title"].text(),
         changes=tuple(_change(entry) for entry in node["changes"].each()),
         steps=tuple(_step(entry) for entry in node["steps"].each()),
         notes=node["notes"].texts(),
         warnings=_own_warnings(node),
+        consequences=tuple(_planned_consequences(node)),
+        allowed=frozenset(allowed),
         cluster_id=node["cluster_id"].text_or_none(),
         wants=_wants(node["wants"]),
         summary=node["summary"].texts(),
@@ -93,6 +97,17 @@ def _own_warnings(plan: _Node) -> tuple[str, ...]:
         if entry["severity"].value == "warning":
             repeated.add(warning(kind, message, advice)._replace(label=label).sentence)
     return tuple(text for text in plan["warnings"].texts() if text not in repeated)
+
+
+def _planned_consequences(plan: _Node) -> Iterator[Consequence]:
+    """Yield the consequences that the planner has found. The others are found anew, with current figures."""
+    for entry in plan["consequences"].each():
+        if entry["source"].value == Source.PLANNER:
+            kind, advice, label = (str(entry[name].value or "") for name in ("kind", "advice", "label"))
+            severity = Severity[entry["severity"].one_of(["note", "warning"]).upper()]
+            fields = entry["fields"].mapping() if entry["fields"].value else {}
+            kind = kind if kind in kind_rows() else "stored-warning"
+            yield Consequence(kind, severity, entry["message"].text(), fields, advice, label)
 
 
 def _named_texts(node: _Node) -> dict[str, str]:

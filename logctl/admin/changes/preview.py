@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
-from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, Urgency
+from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, Source, Urgency
 from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step
 from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
@@ -213,7 +213,11 @@ def _only_deletes_described_topics(plan: Plan) -> bool:
 
 def note_sentences(plan: Plan) -> list[str]:
     """Return the plan's notes. They end in 'nothing to do', unless a plan without steps misses its aim."""
-    ending = "nothing changes" if plan.consequences and not plan.steps else "nothing to do"
+    ending = (
+        "nothing changes"
+        if not plan.steps and any(one.source is Source.ESTIMATE for one in plan.consequences)
+        else "nothing to do"
+    )
     return [f"{note}; {ending}" for note in plan.notes]
 
 

@@ -73,6 +73,8 @@ class Session(NamedTuple):
     on_terminal: bool = False
     shows_details: bool = True
     has_chosen_timeout: bool = False
+    allowed: frozenset[str] = frozenset()
+    """The kinds of harm that the operator has allowed for the running change or playbook."""
 
     def ask(self, purpose: str) -> str:
         """What the operator types without it being shown. Raises UsageError where nothing can be asked."""

@@ -8,10 +8,12 @@ The site's rules judge the same effects, and `estimates.py` adds figures to them
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import cache
 from typing import TYPE_CHECKING
 
 from logctl.admin.changes.action import action_facts
+from logctl.admin.changes.consequence import Consequence, Source
 from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.executor import naming_bad_arguments
 from logctl.admin.changes.operation import Plan, Risk, Step, Undo
@@ -42,11 +44,20 @@ def assess_from(plan: Plan, session: Session, read: Observe, forecast: TopicFore
     """Do the same as `assess` in the cluster that `read` and the forecast show."""
     outdated = {*plan.assessed_warnings}
     own = dict.fromkeys(warning for warning in plan.warnings if warning not in outdated)
-    plan = with_effects(plan._replace(warnings=tuple(own)), read, forecast)
+    planned = tuple(entry for entry in plan.consequences if entry.source is Source.PLANNER)
+    plan = with_effects(plan._replace(warnings=tuple(own), consequences=planned, estimated=None), read, forecast)
     for kind in plan_kinds(plan):
         if kind.check_steps:
             plan = kind.check_steps(plan, session, read)
+    plan = as_assessed(plan, planned)
     return plan._replace(assessed_warnings=tuple(warning for warning in plan.warnings if warning not in own))
+
+
+def as_assessed(plan: Plan, earlier: Iterable[Consequence]) -> Plan:
+    """Return the plan in which all consequences but the earlier ones belong to the assessment."""
+    known = set(map(id, earlier))
+    marked = (entry if id(entry) in known else entry._replace(source=Source.ASSESSMENT) for entry in plan.consequences)
+    return plan._replace(consequences=tuple(marked))
 
 
 def with_effects(plan: Plan, read: Observe, forecast: TopicForecast | None) -> Plan:
@@ -67,7 +78,9 @@ def with_effects(plan: Plan, read: Observe, forecast: TopicForecast | None) -> P
         steps.append(rated)
         effects += own_effects
         transitions += forth
-    warnings = tuple(dict.fromkeys((*plan.warnings, *(effect.warning for effect in effects if effect.warning))))
+    texts = (effect.warning for effect in effects if effect.warning and isinstance(effect.warning, str))
+    warnings = tuple(dict.fromkeys((*plan.warnings, *texts)))
+    plan = plan.with_consequences(effect.warning for effect in effects if not isinstance(effect.warning, str))
     return plan._replace(steps=tuple(steps), warnings=warnings, effects=tuple(effects), transitions=tuple(transitions))
 
 

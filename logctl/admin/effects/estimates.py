@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.changes.aims import check_aims
-from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, unknown
+from logctl.admin.changes.consequence import GUARDING_RECORDS, NOTES_ONLY, Consequence, unknown, warning
 from logctl.admin.changes.drift import LASTING_KINDS
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences, Estimator, resource_kind
@@ -23,7 +23,7 @@ _LOSSES: Final = ("topic-deleted", "records-deleted", "records-compacted")
 
 
 def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False) -> tuple[Consequence, ...]:
-    """Return the consequences, warnings first. What cannot be read is named as unknown, and never stops the change.
+    """Return the consequences, warnings first; with `warnings_only` not those of the estimators that never warn.
     The time that this takes does not count against the session's deadline.
 
     The consequences of a plan without steps are what remains of its aims."""
@@ -41,7 +41,6 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
         for estimate in estimators
         if not (warnings_only and estimate in NOTES_ONLY)
         for consequence in _estimated(estimate, plan, session)
-        if not warnings_only or consequence.severity is Severity.WARNING
     ]
     return tuple(sorted((*of_files, *consequences), key=_worst_first))
 
@@ -66,5 +65,9 @@ def _estimated(estimate: Estimator, plan: Plan, session: Session) -> Iterator[Co
     try:
         yield from estimate(plan, session._replace(deadline=deadline))
     except LogctlError as error:
-        yield unknown(f"some consequences could not be computed: {error.message}")
+        if estimate in GUARDING_RECORDS:
+            message = f"the change may lose records, and that could not be checked: {error.message}"
+            yield warning("unchecked", message, error.hint)
+        else:
+            yield unknown(f"some consequences could not be computed: {error.message}")
     session.deadline.extend(deadline.elapsed_s)

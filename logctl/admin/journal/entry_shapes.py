@@ -128,6 +128,7 @@ _INVOCATION: Final = {
     "part_of": nullable(matching(r"[0-9a-z]{10}:.{1,2000}")),
     "override_reason": nullable(prose),
     "broken_rules": list_of(prose),
+    "allowed": list_of(prose),
 }
 _ERROR: Final = object_of({"message": prose}, error=nullable(prose))
 _CONSEQUENCE: Final = object_of(

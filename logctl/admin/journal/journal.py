@@ -69,6 +69,7 @@ class Invocation(NamedTuple):
     `undoes`: the id of the plan that this one takes back. `part_of`: the playbook's run and its step, as 'ID:STEP'.
     `brokers`: the addresses of the cluster's brokers, because the change may stop the broker at `bootstrap`.
     `override_reason`: why the operator has overridden the site's rules, of which the plan breaks `broken_rules`.
+    `allowed`: the kinds of harm that the plan has, and that the operator has allowed.
     """
 
     command: str = ""
@@ -80,6 +81,7 @@ class Invocation(NamedTuple):
     brokers: str = ""
     override_reason: str | None = None
     broken_rules: tuple[str, ...] = ()
+    allowed: tuple[str, ...] = ()
 
 
 class Journal:

@@ -50,11 +50,11 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
             known += consequences
             if consequences and _builds_on(earlier_changes, plan, new_topics):
                 consequences.append(unknown("the figures are those of the cluster now, before the earlier steps"))
-            plan = plan._replace(consequences=tuple(consequences))
+            plan = plan.with_estimates(consequences)
         elif not is_limit_named:
             is_limit_named = True
             message = f"only the {_STEPS_ASSESSED} riskiest of {len(changing):,} steps were assessed"
-            plan = plan._replace(consequences=(unknown(message),))
+            plan = plan.with_estimates([unknown(message)])
         earlier_changes += changes
         earlier_steps += plan.steps
         steps.append(step._replace(plan=plan))

@@ -24,7 +24,6 @@ from contextlib import ExitStack, contextmanager
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.aims import check_aims
-from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import GateRefusal, Remains, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.operation import Plan
@@ -143,7 +142,6 @@ class PlaybookRun:
         self._confirmed: ConfirmedWork | None = None
         """None during a rollback, whose `undo` steps no plan shows."""
         self._previewed: set[str] = set()
-        self._consequences: tuple[Consequence, ...] | None = None
         self._failures: list[str] = []
         self._notes: dict[str, tuple[str, ...]] = {}
         """Why the change of a step had nothing to do."""
@@ -162,7 +160,6 @@ class PlaybookRun:
         Raises what ended it, Cancelled after `cancel`, and PartialFailure when steps failed whose playbook goes on."""
         confirmed, self._confirmed = planned.whole(), ConfirmedWork(planned.steps)
         self._risk, self._previewed = confirmed.risk, {step.sentence for step in confirmed.steps}
-        self._consequences = confirmed.consequences
         with self._alone(planned, changes=bool(confirmed.steps)):
             self._begin(confirmed.cluster_id)
             with _Ending(self._writes) as ending:
@@ -427,11 +424,9 @@ class PlaybookRun:
             command = kind._replace(arguments=variables.arguments(kind, session))
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
             run = plan_change(session, written_operation(*command), origin)
+        run.estimate(warnings_only=True)
         if not self._previewed.issuperset(step.sentence for step in run.plan.steps):
-            run.estimate(warnings_only=True)
             yield from (PlaybookWarns(key, sentence) for sentence in warning_sentences(run.plan))
-        else:
-            run.plan = run.plan._replace(consequences=self._consequences)
         self._refuse_higher_risk(run.plan, key)
         if command is not None:
             yield from self._confirm_unplanned(command, run, key)

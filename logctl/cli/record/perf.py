@@ -233,6 +233,7 @@ def _made(session: Session, partitions: int, replication_factor: int | None, kee
 def _confirm(session: Session, topic: str, load: Load, yes: bool) -> None:
     from logctl.admin.changes.operation import Plan, Risk, Step
     from logctl.admin.runner import ChangeRun
+    from logctl.cli.shell.change_flags import ChangeFlags
     from logctl.cli.shell.confirm import confirm
 
     count = "records" if load.records is None else f"{count_text(load.records)} records"
@@ -240,7 +241,7 @@ def _confirm(session: Session, topic: str, load: Load, yes: bool) -> None:
     session.cluster.refresh(session.deadline)
     step = Step("record.perf", f"{what}, where its consumers will receive these test records", {}, Risk.DISRUPTIVE)
     plan = Plan(what, steps=(step,), cluster_id=session.cluster.cluster_id)
-    confirm(ChangeRun(session, plan), yes=yes)
+    confirm(ChangeRun(session, plan), ChangeFlags(yes))
 
 
 # -- measuring ---------------------------------------------------------------------------------------------------------

@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Protocol, runtime_checkable
 
 from logctl.admin.changes.consequence import Severity
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.plan_files import read_plan
 from logctl.admin.changes.preview import note_sentences, service_lines, totals_line
@@ -91,7 +92,8 @@ def change(session: Session, operation: Operation | Unresolved, flags: ChangeFla
 def _repeat(first: ChangeRun, operation: _Repeated, flags: ChangeFlags) -> int:
     if flags.confirmed is not None:
         raise UsageError("--confirm cannot be combined with --watch", "confirm with -y")
-    confirm_plan(first.session, first.plan, yes=flags.yes, name=None)
+    first.estimate(warnings_only=True)
+    flags = flags._replace(allowed=confirm_plan(first.session, first.plan, flags))
     with suppress(KeyboardInterrupt):
         for due in operation.rounds(first.session):
             try:
@@ -131,7 +133,7 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     answer = _confirmed(run, flags)
     account = Account(run.plan, verbose=flags.verbose)
     if not run.plan.steps and run.origin.resumes is None:
-        run.conclude()
+        run.settle(flags.allowed)
         return _nothing_to_do(account, flags)
     try:
         _execute(run, answer, account)
@@ -163,10 +165,10 @@ def _sum_up(plan: Plan) -> None:
 def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Confirmation:
     if not run.plan.steps:
         run.estimate()
-        warn_of(run.plan)
-        return Confirmation()
+        warn_of(run.plan, () if run.origin.resumes else unallowed(run.plan, flags.allowed))
+        return Confirmation(allowed=flags.allowed)
     try:
-        return confirm(run, yes=flags.yes, name=flags.confirmed, verbose=flags.verbose)
+        return confirm(run, flags)
     except KeyboardInterrupt:
         output.note("the command was interrupted; nothing was changed")
         raise
@@ -186,17 +188,18 @@ def _execute(run: ChangeRun, answer: Confirmation, account: Account) -> None:
 def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
     run.validate()
     if is_for_programs(flags.form) or not _shares_destination():
-        warn_of(run.plan)
+        warn_of(run.plan, unallowed(run.plan, flags.allowed))
     if is_for_programs(flags.form):
-        check_rules(run.session, run.plan)
-        document = run.plan.without_implied_changes().document()
+        if not unallowed(run.plan, flags.allowed):  # otherwise the document has the harms, and the refusal follows
+            check_rules(run.session, run.plan)
+        document = run.plan.allowing(*flags.allowed).without_implied_changes().document()
         write_for_programs(flags.form, document, document["changes"], PLANNED_CHANGES)
         if flags.form in (Format.JSON, Format.YAML):
             warn_if_too_large(document, OUTPUT_VALUES_MAX if flags.form is Format.JSON else VALUES_MAX)
     else:
         output.write(preview_text(run.plan, flags.verbose))
-        output.flush()
-        check_rules(run.session, run.plan)
+    output.flush()
+    run.check_dry_run(flags.allowed)
     if flags.command or not (run.plan.state_files and _shares_destination()):  # `state plan` ends with its totals
         output.note("nothing was changed: this was a dry run")
     if run.plan.refusal:

@@ -19,3 +19,4 @@ class ChangeFlags(NamedTuple):
     command: str = ""
     verbose: bool = False
     fails_on_drift: bool = False
+    allowed: frozenset[str] = frozenset()

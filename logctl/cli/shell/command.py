@@ -87,6 +87,7 @@ _FOLLOWING: Final[Flags] = {
     "form": (options.Output, Format.TABLE),
     "yes": (options.Yes, False),
     "confirm": (options.Confirm, None),
+    "allow": (options.Allow, None),
     "override_rules": (options.OverrideRules, None),
     "dry_run": (options.DryRun, False),
     "verbose": (options.Verbose, False),
@@ -222,7 +223,7 @@ def changing(command: Callable[..., Operation | Unresolved]) -> Command:
         flags = _change_flags(common)
         flags = flags._replace(yes=flags.yes or common["execute"])
         if common["plan_file"] is not None:
-            _warn_of_arguments_beside_plan(common["place"], own.keys() - {"data"})
+            _warn_of_arguments_beside_plan(common["place"], own.keys() - {"data", "allow"})
         with connected(target_of(common, own.get("data")), common["timeout"]) as session:
             if _is_typed(common["place"], "timeout"):  # also with the value of the default
                 session = session._replace(has_chosen_timeout=True)
@@ -316,6 +317,7 @@ def sql_command(command: Callable[..., int | None]) -> Command:
 
 
 def _change_flags(common: dict[str, Any]) -> ChangeFlags:
+    from logctl.admin.changes.consequence_classes import allowed_kinds
     from logctl.cli.shell.change_flags import ChangeFlags
 
     if common["exit_code"] and not common["dry_run"]:
@@ -328,6 +330,7 @@ def _change_flags(common: dict[str, Any]) -> ChangeFlags:
         common["confirm"],
         common["place"].command_path,
         common["verbose"],
+        allowed=allowed_kinds(common["allow"] or ()),
     )
 
 
@@ -362,8 +365,9 @@ def with_flags(
             text = f"{to_names[0].upper()}{to_names[1:]}: a context, or HOST:PORT,... Use instead of -C or -b."
             flags = {"to_cluster": _text_flag("--to", "CLUSTER", text), **flags}
     own = list(inspect.signature(command).parameters.values())[1:]
-    if any(parameter.name == "trace" for parameter in own):  # `connector describe --trace` also shows stack traces
-        flags = {name: flag for name, flag in flags.items() if name != "trace"}
+    # `connector describe --trace` also shows stack traces, and the API's methods for moves take `allow`.
+    shared = {"trace", "allow"} & {parameter.name for parameter in own}
+    flags = {name: flag for name, flag in flags.items() if name not in shared}
     # Typer asks for evaluated annotations; those of the session and of the answer exist for type checkers alone.
     annotations = {
         parameter.name: eval(parameter.annotation, command.__globals__)
@@ -375,10 +379,10 @@ def with_flags(
     annotations.update({name: annotation for name, (annotation, _) in flags.items()})
 
     def shown(**given: Any) -> int | None:
-        common = {name: given.pop(name) for name in flags}
+        common = {name: given.pop(name) for name in flags} | {name: given[name] for name in shared}
         has_topic = given.get("topic") is not None or bool(common.get("plan_file"))
         broker_optional = not needs_broker(name or noun, has_topic=has_topic)
-        with traced_if(bool((common | given).get("trace"))):
+        with traced_if(bool(common.get("trace"))):
             return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
 
     shown.__name__, shown.__doc__, shown.__module__ = command.__name__, command.__doc__, command.__module__

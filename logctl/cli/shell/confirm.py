@@ -3,50 +3,72 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable, Collection, Sequence
+from functools import partial
 
-from logctl.admin.changes.guard import GuardVerdict, decide
-from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.consequence import Consequence
+from logctl.admin.changes.guard import NONE, GuardDecision, GuardVerdict, by_kind, decide, harm_sentences
+from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.preview import SHELL_HINT, preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
 from logctl.admin.listings.text import neutral
 from logctl.admin.runner import ChangeRun, Confirmation, guard_decision, guard_inputs, refuse
+from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.output import as_table, note, terminal_width, warn
 from logctl.cli.shell.prompts import ask_line
 from logctl.common.errors import Declined, UsageError
 
 
-def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool = False) -> Confirmation:
+def confirm(run: ChangeRun, flags: ChangeFlags) -> Confirmation:
     """Return the answer to go ahead with. A question follows the preview; without a question only the warnings are
-    printed, unless `verbose` or the plan is taken over. Raises Declined when the plan may not run."""
-    answer = Confirmation(yes, name, can_ask())
+    printed, unless the preview is verbose or the plan is taken over. Raises Declined when the plan may not run."""
+    answer = Confirmation(flags.yes, flags.confirmed, can_ask(), flags.allowed)
+    may_ask = answer.can_ask and not flags.yes and (run.plan.risk is not Risk.SAFE or run.session.guard != NONE)
+    run.estimate(warnings_only=not (may_ask or flags.verbose or run.plan.is_taken_over))
     decision = run.guard_decision(answer)
-    is_asked = decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
-    if is_asked or verbose or run.plan.is_taken_over:
+    if decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME) or flags.verbose or run.plan.is_taken_over:
         run.estimate()
-        print(preview_text(run.plan, verbose), file=sys.stderr, flush=True)
+        decision = run.guard_decision(answer)
+        print(preview_text(run.plan, flags.verbose), file=sys.stderr, flush=True)
     else:
-        run.estimate(warnings_only=True)
-        warn_of(run.plan)
+        warn_of(run.plan, decision.harms)
+    return _asked(decision, answer, run.guard_decision, run.session.label)
+
+
+def confirm_plan(session: Session, plan: Plan, flags: ChangeFlags) -> frozenset[str]:
+    """Ask for the confirmation of a plan that was shown already, and return the allowed kinds of harm. Raises Declined
+    if the plan may not run."""
+    answer = Confirmation(flags.yes, flags.confirmed, can_ask(), flags.allowed)
+    decide = partial(guard_decision, session, plan)
+    return _asked(decide(answer), answer, decide, session.label).allowed
+
+
+def _asked(
+    decision: GuardDecision, answer: Confirmation, decide: Callable[[Confirmation], GuardDecision], where: str
+) -> Confirmation:
+    """Ask the questions of a decision: about each kind of harm, and then for the confirmation. Raises Declined."""
     refuse(decision)
-    if not is_asked:
-        return answer
+    if decision.harms:
+        for kind, harms in by_kind(decision.harms).items():
+            _ask_harm(kind, harm_sentences(harms))
+        answer = answer._replace(allowed=answer.allowed.union(decision.harm_kinds))
+        refuse(decision := decide(answer))
     if decision.verdict is GuardVerdict.ASK_NAME:
-        _ask_name(decision.name, run.session.label)
+        _ask_name(decision.name, where)
         return answer._replace(name=decision.name)
-    _ask(run.session.label)
-    return answer._replace(yes=True)
+    if decision.verdict is GuardVerdict.ASK:
+        _ask(where)
+        return answer._replace(yes=True)
+    return answer
 
 
-def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -> None:
-    """Ask for the confirmation of a plan that was shown already. Raises Declined if the plan may not run."""
-    decision = guard_decision(session, plan, Confirmation(yes, name, can_ask()))
-    refuse(decision)
-    if decision.verdict is GuardVerdict.ASK_NAME:
-        _ask_name(decision.name, session.label)
-    elif decision.verdict is GuardVerdict.ASK:
-        _ask(session.label)
+def _ask_harm(kind: str, sentences: Sequence[str]) -> None:
+    for sentence in sentences:
+        note(f"! {sentence}")
+    if ask_line(f"Allow {kind}? [y/N] ").lower() not in ("y", "yes"):
+        raise Declined(f"{kind} was not allowed; nothing was changed")
 
 
 def approved(question: str, on: str) -> bool:
@@ -84,9 +106,11 @@ def can_ask() -> bool:
     return sys.stdin.isatty() and sys.stderr.isatty()
 
 
-def warn_of(plan: Plan) -> None:
-    """Print the plan's warnings to stderr."""
-    for sentence in warning_sentences(plan):
+def warn_of(plan: Plan, refused: Collection[Consequence] = ()) -> None:
+    """Print the plan's warnings to stderr, except those that a refusal is about to name."""
+    kinds = {harm.kind for harm in refused}
+    others = tuple(entry for entry in plan.consequences if not (entry.refuses and entry.kind in kinds))
+    for sentence in warning_sentences(plan._replace(consequences=others)):
         warn(sentence)
 
 

@@ -85,6 +85,10 @@ Confirm = Annotated[
         "changes need --confirm instead of -y if the context was saved with `--guard type-name`.",
     ),
 ]
+Allow = Annotated[
+    list[str] | None,
+    typer.Option("--allow", metavar="KIND", help="Accept this kind of harm, which a refusal names. May be repeated."),
+]
 OverrideRules = Annotated[
     str | None,
     typer.Option("--override-rules", metavar="REASON", help="Break the site's rules; the journal keeps REASON."),
