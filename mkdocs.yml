@@ -88,6 +88,7 @@ nav:
       - Administration:
           - reference/contexts.md
           - reference/changes.md
+          - reference/refusals.md
           - reference/journal.md
           - reference/dashboard.md
           - reference/health.md

@@ -92,6 +92,11 @@ _COMMON: Final[dict[str, Any]] = {
 }
 _OF_KINDS: Final[dict[str, Any]] = {
     "with": {"type": "object", "description": "The arguments of the logctl command that the step runs."},
+    "allow": {
+        "type": ["array", "string"],
+        "items": {"type": "string"},
+        "description": "The kinds of harm that the step's change may do, as --allow names them.",
+    },
     "check": {**_EXPRESSION, "description": "CEL condition that must be true, or the playbook step fails."},
     "until": {**_EXPRESSION, "description": "CEL condition that the playbook step waits for, up to its deadline."},
     "deadline": {"type": ["string", "integer"], "description": "Time limit of the step, such as 90s, 10m or 2h."},

@@ -19,6 +19,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.consequence import NOT_UNDONE, Severity, Source
+from logctl.admin.changes.consequence_classes import kind_rows
 from logctl.admin.changes.cordons import stopped_cordons, with_kept_cordons, without_cordons
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
@@ -137,6 +138,11 @@ class ChangeRun:
         """Raise Declined if the site's rules or the plan's consequences would refuse the plan."""
         self.estimate(warnings_only=True)
         check_dry_run(self.session, self.plan, allowed)
+
+    def allow_all(self) -> None:
+        """Allow every kind of harm, and skip the estimates. This is for Apache Kafka's scripts, which keep Apache's
+        behaviour, and for building a temporary cluster; no option of a command leads here."""
+        self.plan = self.plan.allowing(*kind_rows())._replace(estimated=Severity.WARNING)
 
     def settle(self, allowed: Collection[str] = ()) -> None:
         """Conclude a plan without steps. Raises HarmRefused if its aim is not met."""

@@ -12,7 +12,8 @@ from typing import Any, Final
 from logctl.admin.changes import operation
 from logctl.admin.changes.account import ChangeAccount
 from logctl.admin.changes.consequence import ListedConsequence, Severity
-from logctl.admin.changes.guard import GuardVerdict
+from logctl.admin.changes.consequence_classes import allowed_kinds
+from logctl.admin.changes.guard import GuardVerdict, harm_refusal, unallowed
 from logctl.admin.changes.preview import note_sentences, preview, warning_sentences
 from logctl.admin.changes.risk import Risk
 from logctl.admin.contexts.session import Session
@@ -20,6 +21,7 @@ from logctl.admin.runner import ChangeRun, Confirmation, check_rules, guard_deci
 from logctl.api.messages import Messages, OnProgress, draw_table
 from logctl.api.results import Result
 from logctl.api.sessions import Sessions
+from logctl.api.values import Names
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, Declined, LogctlError, UsageError
 
@@ -74,7 +76,7 @@ class BasePlan:
     @property
     def consequences(self) -> tuple[ListedConsequence, ...]:
         """The effects that the preview shows, each with a stable `kind` and its figures in `fields`."""
-        return tuple(entry.document() for entry in self._assessed().consequences or ())
+        return tuple(entry.document() for entry in self._assessed().consequences)
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -111,10 +113,9 @@ class BasePlan:
             with self._session(override_rules=override_rules) as session:
                 check_rules(session, self._plan, _OVERRIDE)
 
-    def _begin(self, session: Session, answer: Confirmation) -> None:
+    def _begin(self, session: Session, plan: operation.Plan, answer: Confirmation) -> None:
         """Apply the guard, and claim the plan's only run. A plan that the guard refuses can be applied again."""
-        if self._plan.steps:
-            _check_guard(session, self._plan, answer)
+        _check_guard(session, plan, answer)
         if not self._applied.acquire(blocking=False):
             hint = "plan the change again, or resume it by its id"
             raise UsageError(f"apply() was already called for the plan to {self._plan.title}", hint)
@@ -123,10 +124,25 @@ class BasePlan:
             raise Cancelled("the plan was cancelled; nothing was changed")
 
 
+def confirmation(yes: bool, name: str | None, allow: Names) -> Confirmation:
+    """Return the arguments of `apply` as an answer. Raises UsageError for an unknown kind of harm."""
+    return Confirmation(yes, name, allowed=allowed_kinds([allow] if isinstance(allow, str) else allow))
+
+
+def _way_to_allow(kinds: list[str]) -> str:
+    return f"to proceed anyway, pass allow={kinds!r} to apply()"
+
+
 def _check_guard(session: Session, plan: operation.Plan, answer: Confirmation) -> None:
     """Raise Declined if the guard refuses the plan, or if the shell would ask a question."""
+    if not plan.steps:
+        if harms := unallowed(plan, answer.allowed):
+            refuse(harm_refusal(plan, harms), way_to_allow=_way_to_allow)
+        return
     decision = guard_decision(session, plan, answer._replace(can_ask=True))
-    refuse(decision, _OVERRIDE)
+    if decision.harms and decision.verdict is not GuardVerdict.REFUSE:
+        decision = harm_refusal(plan, decision.harms)
+    refuse(decision, _OVERRIDE, _way_to_allow)
     if decision.verdict is not GuardVerdict.GO:
         argument = f"confirm={decision.name!r}" if decision.verdict is GuardVerdict.ASK_NAME else "yes=True"
         raise Declined(f"cannot {plan.title} without a confirmation", f"call apply({argument})")
@@ -171,21 +187,26 @@ class Plan(BasePlan):
         *,
         yes: bool = False,
         confirm: str | None = None,
+        allow: Names = (),
         override_rules: str | None = None,
         on_progress: OnProgress | None = None,
     ) -> Result:
         """Make the change, record it in the journal, and wait until the cluster shows it.
 
-        `yes` and `confirm` are the shell's `-y` and `--confirm`. `on_progress` is called with each line of progress.
+        `yes`, `confirm` and `allow` are the shell's `-y`, `--confirm` and `--allow`. `on_progress` is called with each
+        line of progress.
         `override_rules` is the reason for breaking the site's rules, which the journal keeps.
-        Raises `Declined` if the guard refuses, and `StalePlan` if the resources have changed since they were read.
+        Raises `Declined` if the guard refuses or a harm is not allowed, and
+        `StalePlan` if the resources have changed since they were read.
         """
-        answer, messages = Confirmation(yes, confirm), Messages(on_progress)
+        answer, messages = confirmation(yes, confirm, allow), Messages(on_progress)
         messages.warnings += self._planning_warnings
         with self._session(messages, override_rules) as session:
-            self._begin(session, answer)
-            run = _without_settled_acls(self._run_in(session))
-            run.estimate(warnings_only=bool(run.plan.steps))
+            run = self._run_in(session)
+            if not self._applied.locked():
+                run = _without_settled_acls(run)
+                run.estimate(warnings_only=True)
+            self._begin(session, run.plan, answer)
             self._plan = run.plan
             for sentence in warning_sentences(run.plan):
                 messages.warn(sentence)

@@ -23,14 +23,13 @@ from logctl.admin.playbooks.rollback import plan_rollback
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.playbooks.runs import PlaybookRecord, PlaybookRuns, read_runs, refuse_outdated
 from logctl.admin.playbooks.shared_runs import playbook_to_resume, playbook_to_roll_back
-from logctl.admin.runner import Confirmation
 from logctl.api.audit import connection_journal, own_records
 from logctl.api.commands import Commands
 from logctl.api.messages import Messages, OnProgress, draw_table, hints_in_tracebacks
-from logctl.api.plans import BasePlan
+from logctl.api.plans import BasePlan, confirmation
 from logctl.api.results import IncompleteRead, PlaybookResult, Rows
 from logctl.api.sessions import Sessions
-from logctl.api.values import File, Settings, plain_value
+from logctl.api.values import File, Names, Settings, plain_value
 from logctl.common.errors import Declined, LogctlError
 
 
@@ -62,6 +61,7 @@ class PlaybookPlan(BasePlan):
         *,
         yes: bool = False,
         confirm: str | None = None,
+        allow: Names = (),
         override_rules: str | None = None,
         approve: bool | Callable[[str], bool] = False,
         confirm_unplanned: Callable[[str], bool] | None = None,
@@ -73,13 +73,13 @@ class PlaybookPlan(BasePlan):
         `confirm_unplanned` answers the question about each destructive change that the plan did not show; without that
         function, a warning names the change and the run continues. The other arguments are those of `Plan.apply`.
         """
-        answer, messages = Confirmation(yes, confirm), Messages(on_progress)
+        answer, messages = confirmation(yes, confirm, allow), Messages(on_progress)
         account, playbook = RunAccount(messages), self._planned.playbook
         with self._session(messages, override_rules) as session:
             launch.raise_first_refusal(self._planned)
             if self._record is not None:
                 refuse_outdated(session.cluster, self._record)
-            self._begin(session, answer)
+            self._begin(session, self._plan, answer)
             for sentence in self.warnings:
                 messages.warn(sentence)
             if self._record is not None and self._record.state == DONE and self._verb == "resume":
@@ -88,6 +88,7 @@ class PlaybookPlan(BasePlan):
             else:
                 command = f"logctl playbook {self._verb}"
                 front = PlaybookFront(_approver(approve), command, machines(session, playbook), confirm_unplanned)
+                session = session._replace(allowed=answer.allowed)
                 self._execute(PlaybookRun(session, playbook, self._values, front), account)
         return PlaybookResult(self._id, tuple(account.reports), tuple(messages.warnings), account.document())
 

@@ -22,6 +22,7 @@ from logctl.cli.shell.command import (
     required,
 )
 from logctl.cli.shell.exits import Exit
+from logctl.cli.shell.options import Allow
 from logctl.common.errors import Declined
 
 if TYPE_CHECKING:
@@ -172,9 +173,10 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
     Example:
       logctl playbook plan raise-replication-factor -p topic=orders
     """
+    from logctl.admin.changes.guard import HarmRefused
     from logctl.admin.playbooks.account import checklist_text
     from logctl.admin.playbooks.launch import plan_run
-    from logctl.admin.runner import check_rules
+    from logctl.admin.runner import check_dry_run
     from logctl.cli.shell.playbook_run import show_consequences
 
     playbook = _open(name)
@@ -184,9 +186,9 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
         picture=lambda width, *_: ([(line, "")] for line in checklist_text(planned.steps, width).splitlines())
     )
     try:
-        check_rules(session, planned.whole())
+        check_dry_run(session, planned.whole(), ())
     except Declined as refusal:
-        output.warn(refusal.message)
+        output.warn(refusal.with_hint() if isinstance(refusal, HarmRefused) else refusal.message)
         return view._replace(code=Exit.DECLINED)
     return view._replace(code=Exit.REFUSED if planned.refusals else Exit.DONE)
 
@@ -295,6 +297,7 @@ def rehearse(
             "STEP=start:NODE starts the node again.",
         ),
     ] = None,
+    allow: Allow = None,
 ) -> None:
     """Try a playbook on temporary local nodes that copy the cluster's brokers, racks, topics and settings.
 
@@ -305,6 +308,7 @@ def rehearse(
     Example:
       logctl playbook rehearse raise-replication-factor -p topic=orders --fault 2=kill:3
     """
+    from logctl.admin.changes.consequence_classes import allowed_kinds
     from logctl.cli.local.terminal import TERMINAL
     from logctl.cli.shell.playbook_run import PlaybookAccount
     from logctl.sandbox.rehearsal.cluster import check_rehearsal, parse_fault, rehearse_steps, rehearsed
@@ -312,9 +316,10 @@ def rehearse(
     playbook = _open(name)
     values = _values(playbook, parameters)
     faults = [parse_fault(one) for one in fault or ()]
+    allowed = allowed_kinds(allow or ())
     check_rehearsal(session, playbook, values, faults)
     with rehearsed(session, TERMINAL) as cluster:
-        events = rehearse_steps(cluster, playbook, values, faults)
+        events = rehearse_steps(cluster, playbook, values, faults, allowed)
         PlaybookAccount(output.Format.TABLE, is_rehearsal=True).follow(events)
         output.note(
             f"the rehearsal of playbook {playbook.name} completed on a temporary test cluster; "
@@ -413,7 +418,7 @@ def _carry_out(
     """Show the plan, and unless this is a dry run, confirm and run its steps. Returns the exit code."""
     from logctl.admin.playbooks.launch import raise_first_refusal
     from logctl.admin.playbooks.run import PlaybookRun
-    from logctl.admin.runner import check_rules
+    from logctl.admin.runner import check_dry_run
     from logctl.cli.shell.change_output import write_for_programs
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
@@ -423,13 +428,12 @@ def _carry_out(
     show_plan(planned, verb, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
     raise_first_refusal(planned)
     if call.flags.dry_run:
-        check_rules(session, whole)
+        check_dry_run(session, whole, call.flags.allowed)
         view = _planned_view(planned)
         write_for_programs(call.flags.form, view.document(), view.items, view.columns)
         output.note("nothing was changed: this was a dry run")
         return Exit.CHANGES if call.flags.exit_code and whole.steps else Exit.DONE
-    if whole.steps:
-        confirm_plan(session, whole, call.flags)
+    session = session._replace(allowed=confirm_plan(session, whole, call.flags) if whole.steps else call.flags.allowed)
     session.deadline.renew()
     account = PlaybookAccount(call.flags.form)
     going = PlaybookRun(session, playbook, values, _front(call, session, playbook, account, approve))
@@ -455,7 +459,7 @@ def _front(
     asking = session._replace(front_end=session.front_end._replace(ask=account.quiet(session.ask)))
     approval = account.quiet(approver(session.label, approve))
     confirm_unplanned = None if _is_confirmed(call, session) else account.quiet(approver(session.label, always=False))
-    return PlaybookFront(approval, call.flags.command, machines(asking, playbook), confirm_unplanned)
+    return PlaybookFront(approval, call.flags.command, machines(asking, playbook), confirm_unplanned, confirm_unplanned)
 
 
 def _settled(call: CommonOptions, run_id: str | None, verb: str) -> PlaybookRecord:

@@ -49,7 +49,7 @@ def merged_by_partition(warnings: Iterable[str]) -> list[str]:
 
 
 def merged_by_kind(consequences: Iterable[Consequence]) -> list[Consequence]:
-    """Replace the warnings that repeat for each group, topic or partition with one warning that names those resources."""
+    """Replace the warnings that repeat for each group, topic or partition with one that names those resources."""
     similar: dict[object, list[Consequence]] = {}
     for index, entry in enumerate(consequences):
         key: object = index

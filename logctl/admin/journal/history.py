@@ -88,6 +88,8 @@ class JournalledPlan:
         self.undone_by: str | None = None
         self.undone_whole = False
         self.overrides = _overrides(planned)
+        self.allowed: list[str] = [*planned.get("allowed", ())]
+        """The kinds of harm that were allowed, at the start and at each resume."""
         self._skipped_cordons: tuple[str, ...] = ()
 
     @property
@@ -223,6 +225,7 @@ class JournalledPlan:
         self.resumed_by.append(entry["by"])
         self.runner, self.runner_pid = entry["by"], entry.get("pid", 0)
         self.overrides += _overrides(entry)
+        self.allowed = list(dict.fromkeys((*self.allowed, *entry.get("allowed", ()))))
         self.outcome, self.error, self.remaining = None, "", []
 
     def _on_begun(self, entry: Mapping[str, Any]) -> None:

@@ -45,6 +45,7 @@ class ListedPlan(TypedDict):
     undoes: Annotated[str | None, "id of the plan that this plan undoes"]
     undone_by: Annotated[str | None, "id of the plan that undid this plan"]
     overrides: Annotated[list[RulesOverride], "the overrides of the site's rules, at the start and at each resume"]
+    allowed: Annotated[list[str], "the kinds of harm that the change had, and that the operator allowed"]
     foreign: Annotated[bool, "the change comes from a shared journal, where its author and texts are not verified"]
     running_by: Annotated[str | None, "user@host that is running the plan; null if the plan is not running"]
 
@@ -121,6 +122,7 @@ def overrides_cell(plan: Mapping[str, Any]) -> str | None:
 LAST_COLUMNS: Final = (
     Column("FOREIGN", lambda plan: plain_cell(plan.get("foreign", False)), wide=True),
     Column("RUNNING-BY", lambda plan: plan.get("running_by"), wide=True),
+    Column("ALLOWED", lambda plan: ",".join(plan.get("allowed", ())) or None, wide=True),
     Column("DESCRIPTION", description_of, wide=True, prose=True),
 )
 LISTED = Listing(
@@ -162,6 +164,7 @@ def plan_row(record: JournalledPlan) -> ListedPlan:
         "undoes": record.undoes,
         "undone_by": record.undone_by,
         "overrides": record.overrides,
+        "allowed": record.allowed,
         "foreign": record.is_foreign,
         "running_by": record.runner if record.running else None,
     }
@@ -175,7 +178,7 @@ def shown(record: JournalledPlan) -> ShownPlan:
         "error": record.error,
         "changed_at": record.changed_at,
         "resumed_by": list(record.resumed_by),
-        "warnings": list(plan.warnings),
+        "warnings": list(record.document.get("warnings") or ()),
         "remaining": record.remaining,
         "changes": [
             {
@@ -246,6 +249,7 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
         *(f"resumed by {user}" for user in plan["resumed_by"]),
         *([f"now being run by {plan['running_by']}"] if plan["running_by"] else []),
         *(line for entry in plan.get("overrides", ()) for line in _override_lines(entry)),
+        *([f"allowed: {', '.join(plan['allowed'])}"] if plan.get("allowed") else []),
         *([f"undoes {plan['undoes']}"] if plan["undoes"] else []),
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),
         *([f"error: {plan['error']}"] if plan["error"] else []),

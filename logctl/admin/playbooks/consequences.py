@@ -49,6 +49,7 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
             consequences = [entry for entry in assessed if entry not in known]
             known += consequences
             if consequences and _builds_on(earlier_changes, plan, new_topics):
+                step = step._replace(is_forecast=step.is_forecast or any(entry.refuses for entry in consequences))
                 consequences.append(unknown("the figures are those of the cluster now, before the earlier steps"))
             plan = plan.with_estimates(consequences)
         elif not is_limit_named:

@@ -112,7 +112,7 @@ StepKind = ChangeStep | CheckStep | PauseStep | RemoteStep | ApprovalStep | Tell
 class PlaybookStep(NamedTuple):
     """One step. `undo`: the steps that take it back; None: what its change knows by itself; empty: there is no way
     back. `gate`: health checks that must find nothing before it begins. `where`: FILE:LINE:COLUMN.
-    `retries`: the attempts after the first one."""
+    `retries`: the attempts after the first one. `allow`: the kinds of harm that the step's change may do."""
 
     title: Any
     kind: StepKind
@@ -124,6 +124,7 @@ class PlaybookStep(NamedTuple):
     where: str = ""
     retries: int = 0
     retry_delay_s: float = RETRY_DELAY_S
+    allow: frozenset[str] = frozenset()
 
 
 UNCHANGED: Final = {"changed": False}

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.consequence import Consequence
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.executor import validate_plan
 from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved, merge_plans
 from logctl.admin.changes.registry import find, written_operation
@@ -77,7 +77,7 @@ _DELETING_ARGUMENTS: Final = {
 class PlannedStep(NamedTuple):
     """One step of the preview. `state`: one of the constants above. `sentences`: what it would do, or why not.
     `command`: the step's change with its arguments evaluated, where these are known. `was_skipped`: the run that is
-    continued has skipped the step, whose state is OVER."""
+    continued has skipped the step, whose state is OVER. `is_forecast`: earlier steps may change its consequences."""
 
     key: str
     title: str
@@ -87,6 +87,7 @@ class PlannedStep(NamedTuple):
     risk: Risk = Risk.SAFE
     command: ChangeStep | None = None
     was_skipped: bool = False
+    is_forecast: bool = False
 
 
 class PlaybookPlan(NamedTuple):
@@ -107,20 +108,22 @@ class PlaybookPlan(NamedTuple):
         return tuple(one for one in self.steps if one.state == REFUSED)
 
     @property
-    def warnings(self) -> tuple[str, ...]:
-        found = [warning for one in self.steps if one.plan is not None for warning in one.plan.warnings]
-        return tuple(dict.fromkeys([*(self.record.warnings if self.record else ()), *self.playbook.warnings, *found]))
+    def consequences(self) -> tuple[Consequence, ...]:
+        """The doubts about the run and the playbook's text, and the consequences of each step with the step's label."""
+        return (
+            *(warning("run-in-doubt", text) for text in (self.record.warnings if self.record else ())),
+            *(warning("playbook-text", text) for text in self.playbook.warnings),
+            *(
+                entry._replace(label=f"Step {step_label(step.key)}", message=entry._replace(advice="").sentence)
+                for step in self.steps
+                if step.plan is not None
+                for entry in step.plan.consequences
+            ),
+        )
 
     @property
-    def consequences(self) -> tuple[Consequence, ...]:
-        """Those of all steps, each labelled with its step. A step's plan warnings say some of them already."""
-        return tuple(
-            entry._replace(label=f"Step {step_label(step.key)}", message=entry._replace(advice="").sentence)
-            for step in self.steps
-            if step.plan is not None
-            for entry in step.plan.consequences or ()
-            if not any(warning.endswith(entry.message) for warning in step.plan.warnings)
-        )
+    def warnings(self) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(text for one in self.steps if one.plan is not None for text in one.plan.warnings))
 
     def whole(self, verb: str = "run") -> Plan:
         """All changes as one plan, which the context's guard decides about."""
@@ -129,7 +132,10 @@ class PlaybookPlan(NamedTuple):
         parts = (*plans, Plan("", steps=tuple(later)))
         merged = merge_plans(f"{verb} playbook {self.playbook.name}", parts)
         whole = Plan(merged.title, merged.changes, merged.steps, warnings=self.warnings, cluster_id=self.cluster_id)
-        return whole._replace(consequences=self.consequences, is_taken_over=self.is_taken_over, stages=tuple(plans))
+        decided = (
+            one.plan._replace(consequences=()) if one.is_forecast else one.plan for one in self.steps if one.plan
+        )
+        return whole._replace(consequences=self.consequences, is_taken_over=self.is_taken_over, stages=tuple(decided))
 
 
 class PlaybookPlanner:
@@ -173,8 +179,7 @@ class PlaybookPlanner:
         plan = plan._replace(cluster_id=plan.cluster_id or snapshot.cluster_id)
         plan = self.projection.assess(with_safeguards(plan, self._session))
         if validates and not self._unforeseen and not (self._projected and can_affect(self.projection.after, wants)):
-            doubts = validate_plan(plan, self._session)
-            plan = plan._replace(warnings=(*plan.warnings, *(doubt.sentence for doubt in doubts)))
+            plan = plan.with_consequences(validate_plan(plan, self._session))
         self.projection.add(plan)
         return with_saved_deletions(plan, self._session)
 
@@ -330,7 +335,7 @@ class PlaybookPlanner:
         if _reads_placement(command, self.projection.grown_topics):
             behind = behind or self._projected  # the brokers of the new partitions are only assumed
         try:
-            plan = self._left_of(key) or self.plan(operation, validates=True)
+            plan = (self._left_of(key) or self.plan(operation, validates=True)).allowing(*step.allow)
         except LogctlError as error:
             if not (reasons := self._reasons_to_wait(step, key, operation, error)):
                 raise
@@ -407,9 +412,10 @@ def _reads_placement(command: ChangeStep, topics: set[str]) -> bool:
 
 
 def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:
-    warnings = tuple(f"forecast for playbook step {step_label(planned.key)}: {warning}" for warning in plan.warnings)
+    """Return the step as a forecast. Its harms are decided when the step is reached, so they do not refuse the run."""
+    forecast = tuple(entry._replace(message=f"forecast: {entry.message}") for entry in plan.consequences)
     sentences = (*planned.sentences, "a forecast, planned again when the step is reached")
-    return planned._replace(sentences=sentences, plan=plan._replace(warnings=warnings))
+    return planned._replace(sentences=sentences, plan=plan._replace(consequences=forecast), is_forecast=True)
 
 
 def _with_retries(planned: PlannedStep, step: PlaybookStep) -> PlannedStep:

@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.arguments import ChangeArgument
+from logctl.admin.changes.consequence_classes import allowed_kinds
 from logctl.admin.changes.registry import RegisteredChange, find
 from logctl.admin.command_nesting import unnested
 from logctl.admin.expressions.expressions import (
@@ -209,6 +210,7 @@ class _Reader:
             _gate(fields["gate"]) if "gate" in fields else (),
             given.where,
             *read_retries(fields, kind),
+            _allowed(fields["allow"]) if "allow" in fields else frozenset(),
         )
 
     def _undo(self, given: PlaybookField, scope: _Scope) -> tuple[PlaybookStep, ...]:
@@ -316,7 +318,7 @@ class StepSyntax(NamedTuple):
 
 
 STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
-    "change": StepSyntax(_Reader.change, ("with",)),
+    "change": StepSyntax(_Reader.change, ("with", "allow")),
     "check": StepSyntax(_Reader.check, (*QUERY_FIELDS, "otherwise")),
     "until": StepSyntax(_Reader.check, ("deadline", *QUERY_FIELDS, "otherwise"), ("deadline",)),
     "pause": StepSyntax(_Reader.pause),
@@ -472,6 +474,12 @@ def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str
 
 def _variable(field: PlaybookField) -> str:
     return _matching(field, VARIABLE, "lowercase letters, digits and _")
+
+
+def _allowed(given: PlaybookField) -> frozenset[str]:
+    words = [given.text()] if given.node.kind == "scalar" else [entry.text() for entry in given.each()]
+    with given.locating_errors():
+        return allowed_kinds(words)
 
 
 def _gate(field: PlaybookField) -> tuple[str, ...]:

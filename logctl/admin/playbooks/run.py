@@ -23,9 +23,9 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.aims import check_aims
+from logctl.admin.changes.consequence import Source
 from logctl.admin.changes.events import GateRefusal, Remains, StepStarted
-from logctl.admin.changes.guard import name_of
+from logctl.admin.changes.guard import by_kind, harm_sentences, name_of, unallowed
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview import warning_sentences
 from logctl.admin.changes.registry import written_operation
@@ -113,12 +113,14 @@ _LONG_PAUSE_S: Final = 600.0
 class PlaybookFront(NamedTuple):
     """What a run needs of its front end. `approve`: asks the operator, and returns the answer. `command`: its words,
     for the journal. `nodes`: reaches other machines. `confirm_unplanned`: asks about destructive work that the plan
-    did not show; None in an unattended run, which names such work and continues."""
+    did not show; None in an unattended run, which names such work and continues. `allow_harm`: asks about a kind
+    of harm that shows only when its step is reached; None in an unattended run, whose step is then refused."""
 
     approve: Callable[[str], bool] = lambda question: False
     command: str = ""
     nodes: NodeAccess | None = None
     confirm_unplanned: Callable[[str], bool] | None = None
+    allow_harm: Callable[[str], bool] | None = None
 
 
 class _EndRun(Exception):
@@ -360,7 +362,7 @@ class PlaybookRun:
         kind = step.kind
         if isinstance(kind, ChangeStep):
             with explaining_options(kind, self._playbook):
-                return (yield from self._change(kind, key, variables))
+                return (yield from self._change(kind, step.allow, key, variables))
         if isinstance(kind, CheckStep):
             return (
                 yield from wait_for_condition(self._session, variables.with_deadline(kind, self._now()), key, variables)
@@ -410,7 +412,7 @@ class PlaybookRun:
     def _drift(self) -> list[Drift]:
         return find_drift(self._session, self._playbook, self._values, self._whole_record())
 
-    def _change(self, kind: ChangeStep, key: str, variables: PlaybookVariables) -> Events:
+    def _change(self, kind: ChangeStep, allow: frozenset[str], key: str, variables: PlaybookVariables) -> Events:
         session = self._now()
         is_repeated = self._record is not None or self._step_records[key].attempt > 1
         earlier = last_plan(self._writes.record, key) if is_repeated else None
@@ -424,6 +426,7 @@ class PlaybookRun:
             command = kind._replace(arguments=variables.arguments(kind, session))
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
             run = plan_change(session, written_operation(*command), origin)
+        run.plan = run.plan.allowing(*allow)
         run.estimate(warnings_only=True)
         if not self._previewed.issuperset(step.sentence for step in run.plan.steps):
             yield from (PlaybookWarns(key, sentence) for sentence in warning_sentences(run.plan))
@@ -456,15 +459,28 @@ class PlaybookRun:
         self._confirmed.add(command, run.plan)
         self._writes.unplanned(key, sentences)
 
+    def _allowed_for(self, run: ChangeRun, key: str) -> frozenset[str]:
+        """Return the kinds of harm that the operator allows for this step when asked. Raises HarmRefused for others."""
+        run.estimate(warnings_only=True)
+        allowed: set[str] = set()
+        for kind, harms in by_kind(unallowed(run.plan, run.session.allowed)).items():
+            question = f"Step {step_label(key)}: {'; '.join(harm_sentences(harms))}. Allow {kind}?"
+            if self._front.allow_harm is None or not self._front.allow_harm(question):
+                run.check_dry_run(allowed)
+            allowed.add(kind)
+            run.session.deadline.renew()
+        return frozenset(allowed)
+
     def _carry_out(self, run: ChangeRun, key: str) -> Events:
         if not run.plan.steps and run.origin.resumes is None:
-            run.conclude()
+            run.settle(self._allowed_for(run, key))
             self._notes[key] = run.plan.notes
-            yield from (PlaybookWarns(key, event.consequence.sentence) for event in check_aims(run.plan, run.session))
+            remaining = (entry for entry in run.plan.consequences if entry.source is Source.ESTIMATE)
+            yield from (PlaybookWarns(key, entry.sentence) for entry in remaining)
             return UNCHANGED
+        answer = Confirmation(True, name_of(run.plan, self._session.context), allowed=self._allowed_for(run, key))
         self._lock.take()
         self._changed = True
-        answer = Confirmation(True, name_of(run.plan, self._session.context))
         events = run.events(answer)
         try:
             for event in events:

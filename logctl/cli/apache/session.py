@@ -109,6 +109,7 @@ def carry_out(session: Session, operation: Operation | Unresolved, command: str,
         check_rules(session, run.plan)
         show_consequences(run)
     elif run.plan.steps:
+        run.allow_all()
         for _ in run.events(Confirmation(yes=True)):
             pass
     return run

@@ -398,6 +398,7 @@ class Progress:
     def show_line(self, sentence: str) -> None:
         """Replace the progress line. The text is cut to the terminal's width, because a wrapped line cannot be
         overwritten."""
+        sentence = neutral(sentence)
         with suppress(OSError, ValueError):
             if columns := os.get_terminal_size(sys.stderr.fileno()).columns:
                 sentence = sentence[: columns - 1]

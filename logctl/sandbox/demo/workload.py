@@ -185,6 +185,7 @@ def make_change(session: Session, noun: str, verb: str, **arguments: Any) -> Non
 
 
 def run_confirmed(run: ChangeRun) -> None:
+    run.allow_all()
     for _ in run.events(Confirmation(yes=True)):
         pass
 

@@ -250,7 +250,9 @@ def _create_users(session: Session, real: Session, reporter: Reporter) -> None:
 
 
 def _carry_out(session: Session, operation: Operation) -> None:
-    for _ in plan_change(session, operation).events(Confirmation(yes=True)):
+    run = plan_change(session, operation)
+    run.allow_all()
+    for _ in run.events(Confirmation(yes=True)):
         pass
     session.deadline.renew()
 
@@ -289,14 +291,18 @@ def check_rehearsal(
 
 
 def rehearse_steps(
-    cluster: RehearsedCluster, playbook: Playbook, values: dict[str, Any], faults: Sequence[RehearsedFault]
+    cluster: RehearsedCluster,
+    playbook: Playbook,
+    values: dict[str, Any],
+    faults: Sequence[RehearsedFault],
+    allowed: frozenset[str] = frozenset(),
 ) -> Events:
     """Return the events of the playbook's run on the rehearsed cluster, with the faults. Iterating runs the steps."""
     playbook = playbook._replace(steps=_without_folders(playbook.steps))
     planned = PlaybookPlanner(cluster.session, nodes=cluster.machines).whole(playbook, dict(values))
     cluster.session.deadline.renew()
     front = PlaybookFront(lambda question: True, "rehearsal", cluster.machines)
-    going = PlaybookRun(cluster.session, playbook, values, front)
+    going = PlaybookRun(cluster.session._replace(allowed=allowed), playbook, values, front)
     return _with_faults(going.events(planned), cluster, list(faults))
 
 

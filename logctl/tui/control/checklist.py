@@ -80,8 +80,9 @@ class Checklist:
 
 class ChecklistRun:
     """The base of a run with a checklist. `only_reads`: no step can change anything, so the job needs no confirmation.
-    The job sets `approve`, which asks the operator."""
+    The job sets `approve` and `allow_harm`, which ask the operator."""
 
     checklist: Checklist
     only_reads: bool
     approve: Callable[[str], bool]
+    allow_harm: Callable[[str], bool]

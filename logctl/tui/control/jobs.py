@@ -17,6 +17,7 @@ from enum import Enum
 from itertools import count
 from typing import TYPE_CHECKING, Final, Protocol
 
+from logctl.admin.changes.consequence import Source
 from logctl.admin.changes.events import (
     Event,
     GateClosed,
@@ -28,7 +29,7 @@ from logctl.admin.changes.events import (
     Unwritten,
     Verified,
 )
-from logctl.admin.changes.guard import GuardDecision, GuardVerdict
+from logctl.admin.changes.guard import GuardDecision, GuardVerdict, by_kind, harm_sentences
 from logctl.admin.changes.outcomes import outcome
 from logctl.admin.changes.preview import Preview, preview
 from logctl.admin.changes.reversibility import has_undo
@@ -73,6 +74,7 @@ class JobState(Enum):
     ASKING = "job needs a password"
     APPROVING = "job needs approval"
     READY = "to be confirmed"
+    ALLOWING = "harm to be allowed"
     RUNNING = "running"
     DONE = "done"
     FAILED = "failed"
@@ -168,7 +170,7 @@ class Job:
 
     def type(self, text: str) -> None:
         """Answer the question: with the password, or with "yes" for an approval."""
-        if self.state in (JobState.ASKING, JobState.APPROVING):
+        if self.state in (JobState.ASKING, JobState.APPROVING, JobState.ALLOWING):
             self._typed = text
             self._answered.set()
 
@@ -215,7 +217,7 @@ class Job:
         if self.state is JobState.RUNNING:
             return ": ".join(filter(None, (self.checklist.position if self.checklist else "", self.progress.text)))
         if self.state is not JobState.DONE:
-            return self.question if self.state in (JobState.ASKING, JobState.APPROVING) else ""
+            return self.question if self.state in (JobState.ASKING, JobState.APPROVING, JobState.ALLOWING) else ""
         if self.remaining:
             return f"warning: {self.remaining[0]}"
         if self.moves is not None and self.checklist is None:
@@ -276,11 +278,11 @@ class Job:
         self.plan, self.preview = run.plan, preview(run.plan, hint="the key for details shows all", shows_title=False)
         self.can_be_undone = isinstance(run, ChangeRun) and has_undo(run.plan)
         if isinstance(run, ChecklistRun):
-            self.checklist, run.approve = run.checklist, self._approve
+            self.checklist, run.approve, run.allow_harm = run.checklist, self._approve, self._allow
         elif not run.plan.steps:
             if isinstance(run, ChangeRun):
-                run.conclude()
-            self.remaining = [entry.message for entry in run.plan.consequences or ()]
+                run.settle()
+            self.remaining = [entry.message for entry in run.plan.consequences if entry.source is Source.ESTIMATE]
             self._end(JobState.DONE, None)
             return
         if any(step.action == "replicas.move" for step in run.plan.steps):
@@ -318,7 +320,15 @@ class Job:
             )  # a key may be pressed by mistake, so there is always a preview
         self._wait_for_answer(JobState.READY)
         assert self._answer is not None
-        return self._answer
+        if not self._answer.yes:  # the plan is made again, with a reason to override the rules
+            return self._answer
+        for kind, harms in by_kind(self.decision.harms).items():
+            if not self._allow(f"Allow {kind}? {'; '.join(harm_sentences(harms))}"):
+                raise Cancelled(f"{kind} was not allowed; nothing was changed")
+        return self._answer._replace(allowed=frozenset(self.decision.harm_kinds))
+
+    def _allow(self, question: str) -> bool:
+        return self._ask(question, JobState.ALLOWING) == "yes"
 
     def _wait_for_answer(self, state: JobState) -> None:
         self._answered.clear()
@@ -335,7 +345,8 @@ class Job:
         self._wait_for_answer(state)
         if self._session is not None:
             self._session.deadline.renew()
-        self._enter(before)
+        if state is not JobState.ALLOWING or before is JobState.RUNNING:  # the plan is not confirmed a second time
+            self._enter(before)
         return self._typed or ""
 
     def _approve(self, question: str) -> bool:

@@ -67,8 +67,9 @@ class PlaybookJobRun(ChecklistRun):
 
     def events(self, answer: Confirmation) -> Generator[Event | str]:
         """Carry it out. Raises as `PlaybookRun.events`."""
-        front = PlaybookFront(self.approve, self._command, self._nodes, confirm_unplanned=self.approve)
-        for event in PlaybookRun(self._session, self._playbook, self._values, front).events(self._planned):
+        front = PlaybookFront(self.approve, self._command, self._nodes, self.approve, self.allow_harm)
+        session = self._session._replace(allowed=answer.allowed)
+        for event in PlaybookRun(session, self._playbook, self._values, front).events(self._planned):
             yield self._noted(event)
         self.checklist.skip_pending()
 

@@ -236,6 +236,13 @@ class JobScreen(PanelScreen):
                 return [PanelKey("y", "go ahead", self._answering(job.go)), *edit, cancel]
             override = [*edit, PanelKey("o", "override", self._ask_reason)]
             return [cancel._replace(label="back"), *(override if job.decision and job.decision.broken_rules else ())]
+        if state is JobState.ALLOWING:  # `y` has just confirmed the plan, so a repeated `y` must not allow the harm
+            refuse = self._answering(partial(job.type, ""))
+            return [
+                PanelKey("enter", "no", refuse),
+                PanelKey("a", "allow", self._answering(partial(job.type, "yes"))),
+                cancel,
+            ]
         if state is JobState.APPROVING:
             answers = [
                 PanelKey("y", "approve", self._answering(partial(job.type, "yes"))),

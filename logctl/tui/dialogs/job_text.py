@@ -58,7 +58,9 @@ def _risk_line(job: Job) -> Line:
     assert job.plan is not None
     assert job.preview is not None
     verdict = job.plan.risk.name.lower() if job.checklist else job.preview.verdict
-    return [(f"planned change: {verdict}", RISK_ROLES[job.plan.risk]), ("; nothing has been changed yet", MUTED)]
+    kinds = job.decision.harm_kinds if job.decision else ()
+    harm = [(f"; must be allowed: {', '.join(kinds)}", ALERT)] if kinds else []
+    return [(f"planned change: {verdict}", RISK_ROLES[job.plan.risk]), *harm, ("; nothing has been changed yet", MUTED)]
 
 
 def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Sequence
 from typing import Final
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource
@@ -45,16 +46,20 @@ class WriteRun(ChangeRun):
         session.cluster.refresh(session.deadline)
         sentence = f"write {subject} to topic {target.topic}"
         choice = partitioner_choice(session, None)
-        self._partitions, warning, self.partitioner = place_record(
+        self._partitions, doubt, self.partitioner = place_record(
             session.cluster, record, target.topic, target.partition, choice, session.deadline, source_topic
         )
         numbers = [str(number) for number in self._partitions if number is not None]
         sentence += f", partition{'s' * (len(numbers) > 1)} {', '.join(numbers)}" if numbers else ""
-        tombstone = _TOMBSTONE if record.value is None else ""
+        warnings = (
+            warning("tombstone-written", _TOMBSTONE if record.value is None else ""),
+            warning("key-placement", doubt),
+            warning("dead-letter-stays", _dead_letter_warning(record, target.topic)),
+        )
         plan = Plan(
             f"write {subject}",
             steps=(Step("record.produce", sentence, {}),),
-            warnings=tuple(filter(None, (tombstone, warning, _dead_letter_warning(record, target.topic)))),
+            consequences=tuple(entry for entry in warnings if entry.message),
             cluster_id=session.cluster.cluster_id,
             summary=(*_described(decoder.described(shown_as(record)), decoder), *(f"  {note}" for note in notes)),
         )

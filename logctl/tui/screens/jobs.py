@@ -24,6 +24,7 @@ _STYLES: Final = {
     JobState.READY.value: WARNING,
     JobState.ASKING.value: WARNING,
     JobState.APPROVING.value: WARNING,
+    JobState.ALLOWING.value: WARNING,
     JobState.CANCELLED.value: MUTED,
     JobState.STOPPED.value: WARNING,
 }
