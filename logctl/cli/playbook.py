@@ -418,7 +418,7 @@ def _carry_out(
     """Show the plan, and unless this is a dry run, confirm and run its steps. Returns the exit code."""
     from logctl.admin.playbooks.launch import raise_first_refusal
     from logctl.admin.playbooks.run import PlaybookRun
-    from logctl.admin.runner import check_dry_run
+    from logctl.admin.runner import check_dry_run, check_rules
     from logctl.cli.shell.change_output import write_for_programs
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
@@ -428,9 +428,11 @@ def _carry_out(
     show_plan(planned, verb, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
     raise_first_refusal(planned)
     if call.flags.dry_run:
-        check_dry_run(session, whole, call.flags.allowed)
+        if call.flags.form is not output.Format.TABLE:
+            check_rules(session, whole)
         view = _planned_view(planned)
         write_for_programs(call.flags.form, view.document(), view.items, view.columns)
+        check_dry_run(session, whole, call.flags.allowed)
         output.note("nothing was changed: this was a dry run")
         return Exit.CHANGES if call.flags.exit_code and whole.steps else Exit.DONE
     session = session._replace(allowed=confirm_plan(session, whole, call.flags) if whole.steps else call.flags.allowed)

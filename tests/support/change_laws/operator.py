@@ -37,7 +37,7 @@ class Operator:
         self.writes = []
         self.plan_id = None
         self.deputy = self
-        self._environment = {
+        self.environment = {
             **{name: value for name, value in os.environ.items() if not name.startswith("LOGCTL_")},
             **{f"XDG_{kind.upper()}_HOME": str(home / kind) for kind in ("config", "state", "data", "cache")},
             "LOGCTL_BOOTSTRAP_SERVER": bootstrap,
@@ -50,7 +50,7 @@ class Operator:
         self.writes, self.plan_id = [], None
         # No client writes during a command, so a move need not sample the write rates for seconds.
         with self._watching_writes(crash_after), patch("logctl.admin.moves.facts._SAMPLE_S", 0.001):
-            return run_command(*shlex.split(line), stdin=stdin, env=self._environment)
+            return run_command(*shlex.split(line), stdin=stdin, env=self.environment)
 
     @contextmanager
     def _watching_writes(self, crash_after):

@@ -1,12 +1,14 @@
-"""A fault for each law, to show that the judge notices the fault."""
+"""A fault for each law, to show that the judge notices the fault, and a harm for every plan."""
 
 from support.change_laws.judge import Law
 
 from logctl.admin import runner
 from logctl.admin.changes import executor
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.state_check import Remaining
+from logctl.admin.effects import estimates
 from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.quotas import quotas
 
@@ -42,6 +44,15 @@ def resume_skips_the_begun_step(monkeypatch):
 
 def a_quota_is_assessed_as_destructive(monkeypatch):
     monkeypatch.setattr(quotas.change_quota.facts, "effects", lambda *_: [Effect(Risk.DESTRUCTIVE)])
+
+
+def plant_harm(monkeypatch, kinds):
+    """Let the only estimator of every resource find these kinds of harm."""
+
+    def estimate(plan, session):
+        return [warning(kind, f"planted harm {number}") for number, kind in enumerate(kinds)]
+
+    monkeypatch.setattr(estimates, "_estimators", lambda resource_kind: [estimate])
 
 
 PLANTED = (

@@ -116,6 +116,11 @@ def test_a_progress_line_is_cut_to_the_terminal(monkeypatch) -> None:
         assert shown.read(100) == b"\r012345678"
 
 
+def test_a_progress_line_spells_out_control_characters(capsys) -> None:
+    Progress().show_line("group \x1b]0;title\x07 is reset")
+    assert capsys.readouterr().err.removeprefix("\r").isprintable()
+
+
 def test_a_warning_gives_each_command_of_a_procedure_a_line(capsys) -> None:
     warn("run: `logctl a.b`, `logctl c` until it ends, `logctl d\ne`. Or run: `logctl f`, `logctl g`")
     assert capsys.readouterr().err.splitlines() == [

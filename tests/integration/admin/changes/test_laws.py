@@ -9,7 +9,7 @@ from support.change_laws.commands import EXAMPLES, LEFT_OUT
 from support.change_laws.judge import BrokenLaw, Judge
 from support.change_laws.operator import Operator
 from support.change_laws.parameters import choose_engines, seeds
-from support.change_laws.planted import PLANTED
+from support.change_laws.planted import PLANTED, plant_harm
 from support.change_laws.reader import StateReader
 from support.change_laws.runs import run_examples, run_random
 
@@ -60,14 +60,31 @@ def test_every_change_has_an_example_or_a_reason():
     assert left_out <= {name for change in changes() for name in (change.noun, change.name)}
 
 
-@pytest.mark.smoke
-def test_dry_runs_of_the_catalogue_only_read_or_validate(judge, operator, bootstrap):
+def catalogue_examples(bootstrap):
     on_this_cluster = {"node": 3, "listener": [f"CONTROLLER://{bootstrap.split(',')[2]}"]}
     for change in changes():
         if not change.name.startswith(OUTSIDE_THE_CLUSTER):
             line = change.command_line({key: on_this_cluster.get(key, value) for key, value in change.example.items()})
-            operator.run(f"{line.removeprefix('logctl ')} --dry-run")
-            assert operator.writes == [], line
+            yield line.removeprefix("logctl ")
+
+
+@pytest.mark.smoke
+def test_dry_runs_of_the_catalogue_only_read_or_validate_and_find_no_harm(judge, operator, bootstrap):
+    for line in catalogue_examples(bootstrap):
+        result = operator.run(f"{line} --dry-run")
+        assert operator.writes == [], line
+        assert "--allow" not in result.err, line
+
+
+@pytest.mark.smoke
+def test_no_change_does_harm_with_a_confirmation_alone(judge, operator, bootstrap, monkeypatch):
+    plant_harm(monkeypatch, ["unchecked"])
+    refused = []
+    for line in (*catalogue_examples(bootstrap), *EXAMPLES):
+        result = operator.run(f"{line} -y")
+        assert operator.writes == [], line
+        refused += [line] if "--allow unchecked" in result.err and result.code == 5 else []
+    assert len(refused) > len(EXAMPLES) / 2
 
 
 @pytest.mark.smoke

@@ -103,7 +103,7 @@ def test_a_restore_that_another_machine_has_finished_is_not_reported(logctl, res
             session.cluster.refresh(session.deadline, [logctl.topic])
             return logctl.topic in [topic.name for topic in topics_left_closed(session.cluster, {}, session.deadline)]
 
-    monkeypatch.setenv("XDG_STATE_HOME", logctl._environment["XDG_STATE_HOME"])
+    monkeypatch.setenv("XDG_STATE_HOME", logctl.environment["XDG_STATE_HOME"])
     with patch.object(restore_run, "move_groups", side_effect=Crash), pytest.raises(Crash):
         logctl(restore)
     assert reported()
