@@ -30,8 +30,6 @@ class ServiceKind(NamedTuple):
     flag_help: str
     flag_of: tuple[str, ...]
     """The nouns and commands that have the flag."""
-    in_remedies_of: tuple[str, ...] = ()
-    """The nouns whose remedies repeat the flag."""
     metavar: str = "URL,..."
     cluster_id_at: tuple[str, ...] = ()
     """The path whose document has the id of the service's Kafka cluster, then the keys that lead to the id."""

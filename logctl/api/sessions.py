@@ -17,6 +17,7 @@ from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.api.messages import Messages, hints_in_tracebacks, refuse_prompt, trace_to_logger
 from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline
+from logctl.common.advice import advising
 from logctl.common.errors import Cancelled, DeadlineExceeded, Unreachable, UsageError
 
 _IDLE_MAX_S: Final = 2.0
@@ -41,7 +42,7 @@ class Sessions:
     def open(self, messages: Messages | None = None, target: ClusterTarget | None = None) -> Iterator[Session]:
         """Open a session for one call. `target`: the connection's target with the services of this call."""
         target, front_end = target or self.target, (messages or Messages()).front_end()
-        with hints_in_tracebacks():
+        with hints_in_tracebacks(), advising(target):
             if not (self.settings.addresses or target.broker_optional):
                 hint = "pass connect() a bootstrap address or a context that has one, or start a node with `logctl up`"
                 raise UsageError("the connection has no broker address", hint)

@@ -38,6 +38,7 @@ from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
 from logctl.admin.command_nesting import nested
 from logctl.admin.plugins import load_module, service_commands
+from logctl.common.advice import AdvisedCluster, Command
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -107,10 +108,8 @@ class CatalogueEntry:
                 raise UsageError(field.missing, field.about.missing_hint or usage)
         return given
 
-    def command_line(self, arguments: Mapping[str, Any]) -> str:
-        """Return the shell's line with these arguments."""
-        from logctl.common.system import shell_words
-
+    def advised(self, arguments: Mapping[str, Any], on: AdvisedCluster | None = None) -> Command:
+        """Return the shell's command with these arguments, for the selected cluster or for the cluster `on`."""
         given = self._converted(arguments)
         positional: list[str] = []
         options: list[str] = []
@@ -120,7 +119,13 @@ class CatalogueEntry:
         words = [*positional, *options]
         if any(word.startswith("-") for word in positional):
             words = [*options, "--", *positional]
-        return shell_words.join([*self.command.split(), *words])
+        return Command(t"{self.command.split()[1:]} {words}", on)
+
+    def command_line(self, arguments: Mapping[str, Any]) -> str:
+        """Return the shell's line with these arguments, which selects no cluster."""
+        from logctl.common.system import shell_words
+
+        return shell_words.join(["logctl", *self.advised(arguments).words])
 
     def _converted(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
         fields = {field.name: field for field in self.fields}

@@ -20,6 +20,7 @@ from logctl.client.connection.client import Client
 from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import advising
 from logctl.common.files.input_clock import clock_s
 
 __all__ = ["ClusterTarget", "FrontEnd", "Session", "open_session"]
@@ -80,9 +81,11 @@ class Session(NamedTuple):
         """What the operator types without it being shown. Raises UsageError where nothing can be asked."""
         return self.front_end.ask(purpose)
 
-    def elsewhere(self, target: ClusterTarget) -> AbstractContextManager[Session]:
-        """A session with another cluster, with the time that is left here."""
-        return open_session(target, self.deadline.left_s, self.front_end)
+    @contextmanager
+    def elsewhere(self, target: ClusterTarget) -> Iterator[Session]:
+        """Open a session with another cluster for the time that is left, and advise commands for that cluster."""
+        with advising(target), open_session(target, self.deadline.left_s, self.front_end) as other:
+            yield other
 
     @property
     def label(self) -> str:

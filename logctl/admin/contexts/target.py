@@ -39,6 +39,10 @@ BOOTSTRAP_VARIABLE: Final = "LOGCTL_BOOTSTRAP_SERVER"
 CONTEXT_VARIABLE: Final = "LOGCTL_CONTEXT"
 BACKUP_STORE_VARIABLE: Final = "LOGCTL_BACKUP_STORE"
 _CONFIRM_S: Final = 3.0
+_ON_MACHINES: Final = ("node exec", "node logs", "node ssh-check", "node status")
+"""The commands that take a context, and no other flag for a cluster."""
+_WITHOUT_SERVICES: Final = ("audit list", "audit rules", "audit show", "playbook history", "sql run")
+"""The commands that lack a flag for a service which their noun has."""
 
 
 class ClusterTarget(NamedTuple):
@@ -57,6 +61,23 @@ class ClusterTarget(NamedTuple):
     is_temporary: bool = False
     is_mirror_side: bool = False
     override_rules: str | None = None
+    secrets: Sequence[tuple[str, Secret]] = ()
+    """Further properties, which a program gives as values. No advised command repeats them."""
+
+    def flags_for(self, words: Sequence[str]) -> list[str]:
+        """Return the flags with which the advised command of these words reaches the same cluster and services."""
+        from logctl.admin.contexts.service_kinds import KINDS
+
+        noun, name = words[0], " ".join(words[:2])
+        given = [("-C", self.context)]
+        if name not in _ON_MACHINES:
+            given += [("-b", self.bootstrap), ("--command-config", self.command_config)]
+            given += (("-X", pair) for pair in self.properties if noun != "dash")
+        if name not in _WITHOUT_SERVICES:
+            given += (
+                (f"--{kind}", url) for kind, url in self.services.items() if {noun, name} & {*KINDS[kind].flag_of}
+            )
+        return [word for flag, value in given if value for word in (flag, value)]
 
     def overriding(self, reason: str | None) -> ClusterTarget:
         """Return the target with a reason to override the site's rules, or with none. Raises UsageError."""
@@ -64,9 +85,6 @@ class ClusterTarget(NamedTuple):
             hint = "say why the exception is needed, as in 'OPS-123: the topic is retired'"
             raise UsageError("the reason for overriding the rules is empty", hint)
         return self._replace(override_rules=reason)
-
-    secrets: Sequence[tuple[str, Secret]] = ()
-    """Further properties, which a program gives as values. No suggested command line repeats them."""
 
 
 class RecordedCluster(Protocol):

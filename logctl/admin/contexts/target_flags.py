@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.system import shell_words
 
@@ -19,14 +18,7 @@ def command_for(target: ClusterTarget, command: str) -> str:
     end = words.index("--") if "--" in words else len(words)
     if any(word.partition("=")[0] in _CLUSTER_FLAGS for word in words[:end]):
         return command
-    given = [
-        ("-C", target.context),
-        ("-b", target.bootstrap),
-        ("--command-config", target.command_config),
-        *(("-X", pair) for pair in target.properties),
-        *((f"--{name}", url) for name, url in target.services.items() if words[1] in KINDS[name].in_remedies_of),
-    ]
-    flags = [word for flag, value in given if value for word in (flag, value)]
+    flags = target.flags_for(words[1:])
     return shell_words.join([*words[:end], *flags, *words[end:]]) if flags else command
 
 

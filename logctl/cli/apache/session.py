@@ -14,6 +14,7 @@ from logctl.admin.contexts.target import chosen_target
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
 from logctl.client.deadline import Backoff
+from logctl.common.advice import advising
 from logctl.common.errors import Unreachable
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ def connected(
         given.text("command-config"),
         [text for text in given.texts("command-property") if text.partition("=")[0] not in own],
     )
-    with open_session(target, timeout_s, FrontEnd(warn=warn)) as session:
+    with advising(target), open_session(target, timeout_s, FrontEnd(warn=warn)) as session:
         _wait_for_broker(session, call)
         yield session
 

@@ -39,6 +39,7 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.admin.plugins import needs_broker, service_commands
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
+from logctl.common.advice import advising, selected_cluster
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.common.unused_options import warn_of_unused
@@ -382,7 +383,7 @@ def with_flags(
         common = {name: given.pop(name) for name in flags} | {name: given[name] for name in shared}
         has_topic = given.get("topic") is not None or bool(common.get("plan_file"))
         broker_optional = not needs_broker(name or noun, has_topic=has_topic)
-        with traced_if(bool(common.get("trace"))):
+        with traced_if(bool(common.get("trace"))), advising(None):  # `target_of` selects the cluster
             return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
 
     shown.__name__, shown.__doc__, shown.__module__ = command.__name__, command.__doc__, command.__module__
@@ -411,6 +412,13 @@ def _text_flag(flag: str, metavar: str, text: str) -> tuple[Any, None]:
 
 
 def target_of(common: dict[str, Any], data: Path | str | None = None) -> ClusterTarget:
+    """Return the cluster that the flags name, and advise commands for it from now on."""
+    target = _named_target(common, data)
+    selected_cluster.set(target)
+    return target
+
+
+def _named_target(common: dict[str, Any], data: Path | str | None) -> ClusterTarget:
     """Return the cluster that the flags name. A data folder stands for the nodes that run there, unless another flag
     names a cluster. A secured folder is entered through its context, whose guard and rules then apply."""
     from pathlib import Path

@@ -10,6 +10,7 @@ from logctl.cli.shell.options import DEFAULT_TIMEOUT
 from logctl.cli.shell.output import Progress, note, warn
 from logctl.cli.shell.prompts import ask_unseen, choose_unseen
 from logctl.cli.shell.throttling import announcer
+from logctl.common.advice import advising
 from logctl.common.durations import parse_timeout_s
 
 
@@ -17,7 +18,7 @@ from logctl.common.durations import parse_timeout_s
 def connected(target: ClusterTarget, timeout: str) -> Iterator[Session]:
     """Open the session that the common flags describe. Nothing is sent yet. Raises UsageError."""
     front_end = FrontEnd(ask_unseen, warn, announcer(), choose_unseen, waiting, note, _progress)
-    with open_session(target, parse_timeout_s(timeout), front_end) as session:
+    with advising(target), open_session(target, parse_timeout_s(timeout), front_end) as session:
         yield session._replace(has_chosen_timeout=timeout != DEFAULT_TIMEOUT)
 
 

@@ -19,7 +19,6 @@ CONNECT = ServiceKind(
     flag_help="URLs of the Kafka Connect workers. "
     "Default: LOGCTL_CONNECT_URL, the context's connect.url, or a local worker.",
     flag_of=("connector", "audit", "playbook", "state", "cluster health"),
-    in_remedies_of=("connector",),
     cluster_id_at=("/", "kafka_cluster_id"),
     identity_name="group",
     identity_option=("-c", "group.id={}"),

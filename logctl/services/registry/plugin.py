@@ -30,7 +30,6 @@ REGISTRY = ServiceKind(
         "backup create",
         "backup restore",
     ),
-    in_remedies_of=("schema", "record"),
     cluster_id_at=("/v1/metadata/id", "scope", "clusters", "kafka-cluster"),
     is_shared=True,
     identity_name="topic",

@@ -1,0 +1,66 @@
+"""The logctl commands that messages advise, as their words and the cluster that they are for.
+
+    f"run {Command(t'topic describe {topic}')} first"      run `logctl topic describe orders -C prod` first
+
+Code states no flags that select a cluster. The front end says with `advising` which cluster the operator has selected,
+and supplies the flags that reach it again. A command for another cluster names that cluster with `on`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from string.templatelib import Interpolation, Template
+from typing import Final, Protocol
+
+
+class AdvisedCluster(Protocol):
+    def flags_for(self, words: Sequence[str]) -> Sequence[str]:
+        """Return the flags with which the command of these words reaches this cluster."""
+
+
+selected_cluster: Final = ContextVar[AdvisedCluster | None]("selected_cluster", default=None)
+"""Belongs to one thread or task, because a program and the dashboard can use several clusters at once."""
+
+
+@contextmanager
+def advising(cluster: AdvisedCluster | None) -> Iterator[None]:
+    """Advise commands for this cluster until the block ends."""
+    outer = selected_cluster.get()
+    selected_cluster.set(cluster)
+    try:
+        yield
+    finally:
+        selected_cluster.set(outer)
+
+
+class Command:
+    """A command that takes the flags for a cluster. `line` is what follows `logctl`. A value in a template is never
+    split or read as shell syntax, and a list stands for a word for each of its items. `on`: the cluster, if it is not
+    the selected one. In a sentence, the command stands between backticks."""
+
+    def __init__(self, line: str | Template, on: AdvisedCluster | None = None) -> None:
+        from logctl.common.system.posix_shell import split
+
+        parts = [line] if isinstance(line, str) else line
+        self.words = split("".join(part if isinstance(part, str) else _quoted(part) for part in parts))
+        self.cluster = on
+
+    @property
+    def line(self) -> str:
+        """The line to paste into the operator's shell. The cluster's flags precede a `--`."""
+        from logctl.common.system.shell_words import join
+
+        words, cluster = self.words, self.cluster or selected_cluster.get()
+        end = words.index("--") if "--" in words else len(words)
+        return join(["logctl", *words[:end], *(cluster.flags_for(words) if cluster else ()), *words[end:]])
+
+    def __str__(self) -> str:
+        return f"`{self.line}`"
+
+
+def _quoted(part: Interpolation[object]) -> str:
+    from logctl.common.system.posix_shell import join
+
+    return join(format(item, part.format_spec) for item in (part.value if type(part.value) is list else [part.value]))
