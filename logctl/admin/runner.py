@@ -20,7 +20,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.consequence import NOT_UNDONE, Severity, Source
 from logctl.admin.changes.consequence_classes import kind_rows
-from logctl.admin.changes.cordons import stopped_cordons, with_kept_cordons, without_cordons
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
 from logctl.admin.changes.guard import (
@@ -44,6 +43,7 @@ from logctl.admin.changes.operation import (
     refuse_other_services,
 )
 from logctl.admin.changes.resource_kinds import plan_kinds
+from logctl.admin.changes.skipped import reporting_skipped, skipped_changes, without_skipped
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
@@ -335,11 +335,9 @@ def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED
 
     record.refuse_unsettled("undone")
     refuse_left_settings(record, session)
-    stopped = stopped_cordons(record.plan(), session) if record.moves_replicas else ()
-    undo: Operation = UndoPlan(
-        record.without_cordons(stopped), session.target, session.connection_settings.backup_store
-    )
-    return plan_change(session, with_kept_cordons(undo, stopped), origin._replace(undoes=record.plan_id))
+    skipped = skipped_changes(record.plan(), session)
+    undo: Operation = UndoPlan(record.without(skipped), session.target, session.connection_settings.backup_store)
+    return plan_change(session, reporting_skipped(undo, skipped), origin._replace(undoes=record.plan_id))
 
 
 def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:
@@ -449,7 +447,7 @@ def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
 def _journalled_run(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> tuple[ChangeRun, Snapshot]:
     from logctl.admin.journal.history import DONE
 
-    plan = without_cordons(plan, stopped_cordons(plan, session))
+    plan = without_skipped(plan, skipped_changes(plan, session))
     source, snapshot = f"plan {record.plan_id}", observe(session, plan.wants)
     run = _remaining_run(session, plan, snapshot, source, origin, record.done, tuple(record.steps))
     if record.outcome == DONE and run.plan.steps:

@@ -2,14 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.effect import StepEffects, TopicChange
 from logctl.admin.changes.events import Outcomes, RunningAction
+from logctl.admin.changes.operation import EMPTIED_TOPIC, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import find_action
+from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.admin.contexts.session import Session
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.preview_tables import PreviewTable
+
+
+class ResumedStep(NamedTuple):
+    """A step of a plan that was begun or stored, with what is known of its progress."""
+
+    step: Step
+    resources: tuple[Resource, ...]
+    snapshot: Snapshot
+    is_cut_short: bool
+    """The step was begun, and is not known to be done."""
+    is_open: bool
+    """The general rule: the states of the step's resources leave something to do."""
+    has_due: Callable[[str], bool]
+    """Returns whether the plan has a due step of another action."""
 
 
 @dataclass(eq=False)
@@ -38,6 +57,34 @@ class ActionFacts:
     """A disruptive step makes clients skip records, lose the order of keys, or lose access."""
     explains_errors: bool = False
     """Each error includes its own hint, and so gets a line of its own."""
+    deletes_topic: bool = False
+    """The step deletes the topic of its argument `name`."""
+    trims: Callable[[Any], list[str]] | None = None
+    """Reads from a step's arguments the topics that lose records, and remain."""
+
+    # The comparison with the cluster (`state_check.py`)
+    is_due: Callable[[ResumedStep], bool] | None = None
+    """Decides whether a step is left to do, where the states of its resources do not show that."""
+    tolerates: Callable[[Step, Change, State], bool] | None = None
+    """Returns whether a new plan may begin although a resource of the step has changed to this state."""
+    lasting_state: Callable[[Step, Resource, State], State] | None = None
+    """Returns the state of any resource of the plan without the values that the step sets for a while."""
+
+    # The undo (`reversibility.py`)
+    lasting_fields: tuple[str, ...] = ()
+    """A step without an undo changes only these fields, so other steps about its resources can be undone."""
+    is_undone_by: Callable[[Step, Plan, Sequence[Step]], bool] | None = None
+    """Returns whether undoing these other steps of the plan also takes this step back."""
+    removes_node: bool = False
+    """The node of the argument `node_id` leaves the cluster for good."""
+    needed_nodes: Callable[[Any], Collection[int]] | None = None
+    """Reads from a step's arguments the nodes that must still belong to the cluster."""
+
+    # The preview
+    tabled_as: str = ""
+    """What the step changes, such as 'settings'. Its sentence has only this word if a table shows the values."""
+    summary: Callable[[Plan], tuple[str, PreviewTable]] | None = None
+    """Returns the sentence and the table that replace the steps of a plan with several steps, all of this action."""
 
     def __call__[Arguments, Result: Outcomes | RunningAction](
         self, function: Callable[[Session, Arguments, bool], Result]
@@ -74,3 +121,10 @@ def action_facts(name: str) -> ActionFacts:
     """Return the facts of the action that a step names; an unknown action has the defaults."""
     found = find_action(name)
     return found.facts if found else ActionFacts(name)
+
+
+def trimmed_topics(step: Step) -> list[str]:
+    """Return the topics that lose records in the step, and remain."""
+    if trims := action_facts(step.action).trims:
+        return trims(step.arguments)
+    return [str(step.arguments[EMPTIED_TOPIC])] if EMPTIED_TOPIC in step.arguments else []

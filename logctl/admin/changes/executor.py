@@ -33,7 +33,6 @@ from typing import Any, Final
 from logctl.admin.changes.action import AnyAction, action_facts
 from logctl.admin.changes.aims import check_aims, contested
 from logctl.admin.changes.consequence import NOT_VALIDATED, Consequence, warning
-from logctl.admin.changes.cordons import skipped_cordon_warning, stopped_cordons, without_cordons
 from logctl.admin.changes.events import (
     ChangeIgnored,
     Event,
@@ -57,16 +56,16 @@ from logctl.admin.changes.events import (
 )
 from logctl.admin.changes.operation import SAVE_FIRST, Change, DeletionBackup, Plan, Risk, Step, refuse_other_services
 from logctl.admin.changes.resource_kinds import find_action, resource_kind
+from logctl.admin.changes.skipped import skipped_changes, without_skipped
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import (
     Remaining,
     about,
-    advanced_meanwhile,
     agrees,
     ended_meanwhile,
     gone_sentence,
+    refuse_stale,
     remaining,
-    stale,
     state_of,
     with_owners,
 )
@@ -198,7 +197,7 @@ def execute(
     as_planned = {change.resource: change.before for change in plan.changes if change.resource in unsettled}
     now = now._replace(states={**now.states, **as_planned})
     if left is None:
-        _refuse_stale(plan, now)
+        refuse_stale(plan, now)
         _refuse_invalid_values(plan, session)
         left = Remaining(tuple(range(len(plan.steps))))
     else:
@@ -215,14 +214,6 @@ def _still_left(plan: Plan, previewed: Remaining, now: Snapshot) -> Remaining:
         hint = "check the cluster's current state, and repeat the command"
         raise StalePlan("the cluster has changed since the preview", hint)
     return left._replace(settled=left.settled & previewed.settled)
-
-
-def _refuse_stale(plan: Plan, now: Snapshot) -> None:
-    advanced = advanced_meanwhile(plan, now)
-    moved = [(change, state_of(now, change.resource)) for change in plan.changes if change.resource not in advanced]
-    moved = [(change, seen) for change, seen in moved if not agrees(seen, change.before, now.types)]
-    if moved:
-        raise stale(moved, now.types)
 
 
 def _refuse_invalid_values(plan: Plan, session: Session) -> None:
@@ -438,9 +429,9 @@ class _Run:
 
     def _verify(self) -> Iterator[Event]:
         with suppress(Unreachable, DeadlineExceeded):  # the verification reports a cluster that does not answer
-            stopped = stopped_cordons(self._plan, self._session)
-            self._plan = without_cordons(self._plan, stopped)
-            yield from (Remains(warning("cordon-skipped", skipped_cordon_warning(broker))) for broker in stopped)
+            skipped = skipped_changes(self._plan, self._session)
+            self._plan = without_skipped(self._plan, skipped)
+            yield from map(Remains, skipped.values())
         settled = self._left.settled.union(self._failed)
         expected = [change for change in self._plan.changes if change.resource not in settled]
         total = len(expected)

@@ -81,11 +81,13 @@ class HarmRefused(Declined):
 
 class RulesCheck(NamedTuple):
     """The result of checking a plan against the site's rules. `broken`: a sentence for each broken rule. `fault`: why
-    the rules cannot be read. `override`: the operator's reason for an exception."""
+    the rules cannot be read. `override`: the operator's reason for an exception. `hint`: what to do about a broken
+    rule, where the command has no override."""
 
     broken: tuple[str, ...] = ()
     fault: LogctlError | None = None
     override: str | None = None
+    hint: str = ""
 
 
 class GuardInputs(NamedTuple):
@@ -179,10 +181,8 @@ def rules_refusal(plan: Plan, rules: RulesCheck) -> GuardDecision | None:
     if not rules.broken or rules.override:
         return None
     hint = "for an exception, make the change with --override-rules REASON; the audit journal keeps the reason"
-    if all(step.action == "group.read" for step in plan.steps):
-        hint = "read with another group, or without a group"
-    elif all(step.action.startswith("record.") for step in plan.steps):
-        hint = "the topic does not exist: check its name, or create it with `logctl topic create`"
+    if rules.hint:
+        hint = rules.hint
     elif plan.state_files:
         hint = (
             "nothing is applied: take that edit back in the files, so that the other edits can be applied; for an "

@@ -30,11 +30,6 @@ if TYPE_CHECKING:
 __all__ = ["Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
 
 
-RESTORE_THROTTLES: Final = "throttles.restore"
-LOWER_MIN_ISR: Final = "min-isr.lower"
-RESTORE_MIN_ISR: Final = "min-isr.restore"
-CLEANING_UP: Final = (RESTORE_THROTTLES, RESTORE_MIN_ISR)
-"""The actions of steps that clean up after earlier steps, and so are due again whenever an earlier step is."""
 IMPLIED: Final = "implied"
 """In the arguments of a step: the command did not ask for the step, and its resources end as they began. The output
 for programs leaves them out of `changes`."""
@@ -78,13 +73,6 @@ class Step(NamedTuple):
     about: tuple[Resource, ...] = ()
     undo: Undo | None = None
     gates: tuple[str, ...] = ()
-
-    @property
-    def trimmed_topics(self) -> list[str]:
-        """The topics that lose records in this step, and remain."""
-        if self.action == "log.trim":
-            return list(dict.fromkeys(str(topic) for topic, *_ in self.arguments["cuts"]))
-        return [str(self.arguments[EMPTIED_TOPIC])] if EMPTIED_TOPIC in self.arguments else []
 
 
 class StateFiles(NamedTuple):

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NoReturn
 
+from logctl.admin.changes.action_groups import EDITING_SETTINGS
 from logctl.admin.changes.consequence import Consequence, Severity, Source, warning
 from logctl.admin.changes.consequence_classes import kind_rows
 from logctl.admin.changes.operation import (
@@ -218,7 +219,7 @@ def _undo(node: _Node) -> Undo:
 
 
 def _arguments(step: _Node) -> Mapping[str, Any]:
-    of_settings = step["action"].text().startswith("config.")
+    of_settings = step["action"].text() in EDITING_SETTINGS
     fields = ("configs", "changes") if of_settings else ("configs",)
     return dict(_with_settings(step["arguments"].mapping(), fields))
 

@@ -11,11 +11,12 @@ from enum import Enum, auto
 from functools import partial
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, Source, Urgency
 from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step
-from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
+from logctl.admin.changes.preview_tables import PreviewTable, step_tables, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
@@ -32,7 +33,6 @@ _SCREEN_LINES: Final = 22
 """A terminal of 24 lines, without the question and the empty line above the question."""
 _ALTERED_SHOWN: Final = 5
 _TITLE_CELLS: Final = 100
-_TABLED_NOUNS: Final = {"config.change": "settings", "group.set_offsets": "offsets"}
 _IN_GROUP_TABLE: Final = ("offsets-lost", "more-groups-changed")
 INDENT: Final = "  "
 SHELL_HINT: Final = "-v shows all"
@@ -145,10 +145,11 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str | None = SHELL_HINT,
     changes = [change for change in plan.changes if _has_visible_states(change)]
     tables = [*tables_of(changes, plan.title), *step_tables(plan)]
     verdict = verdict_of(plan) if plan.steps else ""
-    if not verbose and len(plan.steps) > 1 and all(step.action == "group.delete" for step in plan.steps):
-        tables.append(deleted_groups(plan))
+    if not verbose and (summary := _summary(plan)):
+        sentence, table = summary
+        tables.append(table)
         plan = plan._replace(
-            steps=(plan.steps[0]._replace(sentence=f"delete {len(plan.steps)} groups"),),
+            steps=(plan.steps[0]._replace(sentence=sentence),),
             consequences=tuple(entry for entry in plan.consequences or () if entry.kind not in _IN_GROUP_TABLE),
         )
     if not verbose and _only_deletes_described_topics(plan):
@@ -172,6 +173,14 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str | None = SHELL_HINT,
         partial(_shown_table, tables[0], more) if len(tables) == 1 and not tables[0].keeps_rows else None,
         totals_line(plan),
     )
+
+
+def _summary(plan: Plan) -> tuple[str, PreviewTable] | None:
+    """Return the sentence and the table for several steps of one action, if that action has them."""
+    if len(plan.steps) < 2 or len({step.action for step in plan.steps}) > 1:
+        return None
+    summary = action_facts(plan.steps[0].action).summary
+    return summary(plan) if summary else None
 
 
 def totals_line(plan: Plan) -> str:
@@ -368,8 +377,8 @@ def _without_tabled(plan: Plan, tabled: set[Resource]) -> Plan:
     def shortened(step: Step) -> Step:
         if is_described and len(plan.steps) == 1 and not step.arguments.get("assignment"):
             return step._replace(sentence=plan.title) if plan.title == f"create {join_names(step.about)}" else step
-        noun = _TABLED_NOUNS.get(step.action)
-        if noun is None or not step.about or not tabled.issuperset(step.about):
+        noun = action_facts(step.action).tabled_as
+        if not noun or not step.about or not tabled.issuperset(step.about):
             return step
         if step.arguments.get("remove_members"):
             return step._replace(sentence=f"remove the members of {step.about[0]}, and change its offsets")

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Change, Plan, Step
     from logctl.admin.changes.preview import PreviewLine
     from logctl.admin.changes.preview_tables import PreviewTable
-    from logctl.admin.changes.snapshot import Observe, Observer, Snapshot
+    from logctl.admin.changes.snapshot import Observe, Observer, Resource, Snapshot
     from logctl.admin.contexts.session import ClusterTarget, Session
 
 Estimator = Callable[["Plan", "Session"], Iterable["Consequence"]]
@@ -75,6 +75,14 @@ class ResourceKind(NamedTuple):
     field NAME. The wanted state may then never be seen, so `check_aim` judges a step that the cluster has accepted."""
     check_undo: Callable[[Sequence[Change], Snapshot, ClusterTarget], None] | None = None
     """Refuses the undo of changes of this kind, with better advice than the general check."""
+    fit_undo: Callable[[Plan, Snapshot], Plan] | None = None
+    """Corrects a new undo with changes of this kind, where the reversed states and steps do not suffice."""
+    skipped: Callable[[Plan, Session], Mapping[Resource, Consequence]] | None = None
+    """Returns the resources that a plan with steps of this kind goes on without (`changes/skipped.py`)."""
+    ended_sentence: str = ""
+    """Such a resource can end without an operator. This is the result of a change that was to end it, with {name}."""
+    ends_with_topic: bool = False
+    """The resource is a part of the topic that begins its name. A plan skips it if that topic is deleted."""
     check_steps: Callable[[Plan, Session, Observe], Plan] | None = None
     """Refuses the due steps of any plan at a closed gate, or returns the plan with warnings."""
     preview_lines: Callable[[Step], Iterable[PreviewLine]] | None = None

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Final
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.operation import (
     Plan,
     Risk,
     Step,
-    Undo,
 )
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.resource_kinds import kind_of_action
@@ -30,50 +29,30 @@ def loses_data(plan: Plan) -> bool:
 def irreversible_steps(plan: Plan) -> list[Step]:
     """Return the steps that an undo will not take back."""
     gone = nodes_gone(plan.steps)
-    return [step for step in without_returning_elections(plan, plan.steps) if undo_obstacle(step, gone)]
+    return [step for step in needing_undo(plan, plan.steps) if undo_obstacle(step, gone)]
 
 
-def without_returning_elections(plan: Plan, steps: Sequence[Step]) -> list[Step]:
-    """Return these steps of the plan without the elections that the undo of their moves reverses: that undo elects
-    the earlier preferred replicas, so an election is reversed if those replicas were the leaders."""
-    if all(step.action != _ELECT for step in steps):
+def needing_undo(plan: Plan, steps: Sequence[Step]) -> list[Step]:
+    """Return these steps of the plan without those that the undos of the others take back."""
+    checks = [action_facts(step.action).is_undone_by for step in steps]
+    if not any(checks):
         return list(steps)
     gone = nodes_gone(steps)
-    undos = (step.undo for step in steps if step.action == "replicas.move" and not undo_obstacle(step, gone))
-    preferred = {
-        f"{topic}:{number}": brokers[0]
-        for undo in reversed(list(filter(None, undos)))
-        for topic, number, brokers in undo.arguments.get("partitions", ())
-    }
-    returning = {
-        resource
-        for resource, before, _ in plan.changes
-        if resource.kind == "partition" and (before or {}).get("leader", -1) == preferred.get(resource.name, "")
-    }
-    return [step for step in steps if not (step.action == _ELECT and step.about and returning.issuperset(step.about))]
-
-
-_ELECT: Final = "partition.elect"
-_LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside", "unit.disable")
+    undone = [step for step in steps if not undo_obstacle(step, gone)]
+    return [step for step, check in zip(steps, checks, strict=True) if not (check and check(step, plan, undone))]
 
 
 def nodes_gone(steps: Iterable[Step]) -> set[int]:
     """Return the nodes that the steps have taken out of the cluster for good."""
-    return {int(step.arguments["node_id"]) for step in steps if step.action in _LEAVING}
-
-
-def _nodes_needed(undo: Undo) -> set[int]:
-    """Return the nodes that have to be there for the undo: to get a vote, or replicas."""
-    if undo.action == "replicas.move":
-        return {broker for _, _, brokers in undo.arguments["partitions"] for broker in brokers}
-    return {int(undo.arguments["node_id"])} if undo.action == "voter.add" else set()
+    return {int(step.arguments["node_id"]) for step in steps if action_facts(step.action).removes_node}
 
 
 def undo_obstacle(step: Step, gone: set[int]) -> str:
     """Return why the step cannot be taken back, when the nodes `gone` have left the cluster; empty when it can."""
     if step.undo is None:
         return "this step of the plan is irreversible"
-    if missing := sorted(gone & _nodes_needed(step.undo)):
+    needed_nodes = action_facts(step.undo.action).needed_nodes if gone else None
+    if needed_nodes and (missing := sorted(gone.intersection(needed_nodes(step.undo.arguments)))):
         ids = ", ".join(map(str, missing))
         return (
             f"reversing this step of the plan needs node {ids}, which has left the cluster"

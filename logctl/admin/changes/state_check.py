@@ -10,21 +10,18 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.action import ResumedStep, action_facts
+from logctl.admin.changes.action_groups import CLEANING_UP
 from logctl.admin.changes.automatic_rates import is_automatic_setting
 from logctl.admin.changes.config_values import Types, same_value
-from logctl.admin.changes.operation import CLEANING_UP, LOWER_MIN_ISR, Change, Plan, Step
+from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import resource_kind
-from logctl.admin.changes.snapshot import BY_STEP, DISPLACED, Resource, Snapshot, State
+from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State
 from logctl.client.admin.configs import HIDDEN, Entity
 from logctl.common.errors import StalePlan
 from logctl.security.secrets import fits_mask
 
 MISSING: Final = "(not there)"
-_ENDED_BY_ITSELF: Final = {
-    "move": "the reassignment of {name} had already ended, so there was nothing to cancel",
-    "member": "member {name} had already left",
-}
-"""Kinds of resources that end without an operator, with the message for that case."""
 
 
 class ChangeState(Enum):
@@ -94,7 +91,7 @@ def is_replaced(change: Change, seen: State) -> bool:
 
 def has_vanished(change: Change, seen: State) -> bool:
     """Return whether the change moves a partition whose topic has been deleted. The rest of its plan still applies."""
-    return seen is None and change.resource.kind in ("replicas", "replica-dir")
+    return seen is None and resource_kind(change.resource.kind).ends_with_topic
 
 
 def gone_sentence(change: Change, seen: State) -> str:
@@ -160,9 +157,12 @@ def standings(plan: Plan, snapshot: Snapshot, applied: Collection[Resource] = ()
     resource has neither its old nor its wanted state. For `applied` resources, that error names what the plan left."""
     states: dict[Resource, ChangeState] = {}
     moved = []
+    temporary = [(step, lasting) for step in plan.steps if (lasting := action_facts(step.action).lasting_state)]
     for change in plan.changes:
         snapshot.raise_failure(change.resource.name)
-        seen = _without_lowered_minimum(plan, change.resource, state_of(snapshot, change.resource))
+        seen = state_of(snapshot, change.resource)
+        for step, lasting_state in temporary:
+            seen = lasting_state(step, change.resource, seen)
         states[change.resource] = standing_of(change, seen, snapshot.types)
         if states[change.resource] is ChangeState.MOVED:
             left = change.after if change.resource in applied and BY_STEP not in (change.after or {}) else None
@@ -172,45 +172,32 @@ def standings(plan: Plan, snapshot: Snapshot, applied: Collection[Resource] = ()
     return states
 
 
-def _without_lowered_minimum(plan: Plan, resource: Resource, seen: State) -> State:
-    """Return a topic's state with the min.insync.replicas that the plan restores after its moves."""
-    if resource.kind != "topic" or not seen or not (minimum := (seen.get("configs") or {}).get("min.insync.replicas")):
-        return seen
-    for step in (step for step in plan.steps if step.action == LOWER_MIN_ISR):
-        if (lowering := step.arguments["topics"].get(resource.name)) and lowering["lowered"] == minimum:
-            return {**seen, "configs": {**seen["configs"], "min.insync.replicas": lowering["own"]}}
-    return seen
-
-
 def ended_meanwhile(plan: Plan, snapshot: Snapshot) -> dict[Resource, str]:
     """Return the resources that the plan is to end and that have ended by themselves, each with a message. They do not
     make the plan stale: the other resources are still to be ended."""
     return {
         resource: ended_sentence(resource)
         for resource, _, after in plan.changes
-        if resource.kind in _ENDED_BY_ITSELF and after is None
+        if after is None and ended_sentence(resource)
         if resource.name not in snapshot.failures and state_of(snapshot, resource) is None
     }
 
 
-def advanced_meanwhile(plan: Plan, snapshot: Snapshot) -> set[Resource]:
-    """Return the groups whose members the plan removes, and whose offsets have only advanced since the plan was made.
-    They do not make the plan stale: those members keep committing while the operator reads the preview."""
-    running = {
-        resource for step in plan.steps if step.arguments.get("remove_members") for resource in about(plan, step)
-    }
-    advanced = set()
-    for resource, before, _ in plan.changes:
-        if resource in running and before and (seen := state_of(snapshot, resource)):
-            present = seen["offsets"]
-            if all(present.get(name, -1) >= offset for name, offset in before["offsets"].items()):
-                advanced.add(resource)
-    return advanced
+def refuse_stale(plan: Plan, snapshot: Snapshot) -> None:
+    """Raise StalePlan if a resource has changed since a new plan was made, unless a step about it tolerates that."""
+    present = ((change, state_of(snapshot, change.resource)) for change in plan.changes)
+    moved = [(change, seen) for change, seen in present if not agrees(seen, change.before, snapshot.types)]
+    for step in plan.steps if moved else ():
+        if tolerates := action_facts(step.action).tolerates:
+            own = about(plan, step)
+            moved = [pair for pair in moved if not (pair[0].resource in own and tolerates(step, *pair))]
+    if moved:
+        raise stale(moved, snapshot.types)
 
 
 def ended_sentence(resource: Resource) -> str:
     """Return the message for a resource that has ended by itself, or '' if its kind never does."""
-    return _ENDED_BY_ITSELF.get(resource.kind, "").format(name=resource.name)
+    return resource_kind(resource.kind).ended_sentence.format(name=resource.name)
 
 
 def stale(moved: Iterable[tuple[Change, State]], types: Types = MappingProxyType({})) -> StalePlan:
@@ -255,12 +242,10 @@ def about(plan: Plan, step: Step) -> tuple[Resource, ...]:
     return step.about or tuple(change.resource for change in plan.changes)
 
 
-def _has_added_partitions(step: Step, snapshot: Snapshot) -> bool:
-    """Return whether the step adds partitions that exist."""
-    if step.action != "topic.add_partitions":
-        return False
-    topic = state_of(snapshot, Resource("topic", str(step.arguments.get("name"))))
-    return agrees(topic, {"partitions": step.arguments.get("total")})
+def _is_open(states: set[ChangeState | None], *, is_known_done: bool) -> bool:
+    """Return whether a step is left to do whose resources have these states."""
+    is_doubtful = not states or ChangeState.EITHER in states or ChangeState.BETWEEN in states
+    return ChangeState.OPEN in states or (is_doubtful and not is_known_done)
 
 
 def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot, begun: Collection[int] = ()) -> Remaining:
@@ -269,23 +254,21 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot, begun: Collec
     known = frozenset(done)
     states = standings(plan, snapshot)
 
-    def is_open(index: int) -> bool:
-        if _has_added_partitions(plan.steps[index], snapshot):  # only the groups' offsets may be left
-            return index in begun and index not in known and "start_groups" in plan.steps[index].arguments
-        if plan.steps[index].action == LOWER_MIN_ISR:  # a failed run has restored the setting
-            return any(is_open(number) for number, step in enumerate(plan.steps) if step.action == "replicas.move")
-        resources = about(plan, plan.steps[index])
-        if any(states.get(resource) is ChangeState.OPEN for resource in resources):
-            return True
-        is_cut_short = index in begun and index not in known and plan.steps[index].arguments.get("elects")
-        if is_cut_short and any((state_of(snapshot, resource) or {}).get(DISPLACED) for resource in resources):
-            return True  # the cluster has finished the wave, but not its elections
-        doubtful = (ChangeState.EITHER, ChangeState.BETWEEN)
-        return index not in known and (not resources or any(states.get(resource) in doubtful for resource in resources))
+    def is_due(index: int) -> bool:
+        step = plan.steps[index]
+        resources = about(plan, step)
+        is_open = _is_open({states.get(resource) for resource in resources}, is_known_done=index in known)
+        if own_rule := action_facts(step.action).is_due:
+            is_cut_short = index in begun and index not in known
+            return own_rule(ResumedStep(step, resources, snapshot, is_cut_short, is_open, has_due))
+        return is_open
+
+    def has_due(action: str) -> bool:
+        return any(is_due(index) for index, step in enumerate(plan.steps) if step.action == action)
 
     steps: list[int] = []
     for index, step in enumerate(plan.steps):
-        if is_open(index) or (steps and step.action in CLEANING_UP):
+        if is_due(index) or (steps and step.action in CLEANING_UP):
             steps.append(index)
     unsettled = {resource for index in steps for resource in about(plan, plan.steps[index])}
     settled = {

@@ -22,6 +22,7 @@ from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest, ob
 from logctl.admin.configs.file_defaults import FILE_DEFAULTS
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import RuledAction, plugins
+from logctl.admin.rules.plan_check import GROUP_READ
 
 if TYPE_CHECKING:
     from logctl.admin.changes.topic_transition import TopicTransition
@@ -104,4 +105,4 @@ def _rated[StepT: (Step, Undo)](step: StepT, context: StepContext) -> tuple[Step
 @cache
 def _ruled_actions() -> dict[str, RuledAction]:
     of_services = (ruled for plugin in plugins() for ruled in plugin.ruled_actions)
-    return {ruled.action: ruled for ruled in (RuledAction("group.read", "group", "group"), *of_services)}
+    return {ruled.action: ruled for ruled in (GROUP_READ, *of_services)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.changes.operation import LOWER_MIN_ISR, RESTORE_MIN_ISR, Change, Plan, Step
+from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import ObservedStates, SnapshotRequest, merged
@@ -18,7 +18,9 @@ from logctl.admin.moves.gates import ClosedGate, pass_gates
 from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.lowered_minimum import (
+    LOWER_MIN_ISR,
     MINIMUMS,
+    RESTORE_MIN_ISR,
     SETTING,
     Lowering,
     Lowerings,

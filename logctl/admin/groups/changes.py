@@ -13,8 +13,9 @@ from typing import Any, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import Effect, StepContext, on_each
-from logctl.admin.changes.operation import Risk
-from logctl.admin.changes.snapshot import ObservedStates, Resource, State
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.preview_tables import deleted_groups
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.groups import owners_of
@@ -96,7 +97,36 @@ def _offset_effects(arguments: SetOffsetsArguments, context: StepContext) -> Ite
         yield Effect(Risk.DISRUPTIVE)
 
 
-@action("group.set_offsets", _offset_effects, words="set offsets", is_restorable=True, harms_clients=True)
+def _has_only_advanced(step: Step, change: Change, seen: State) -> bool:
+    """Return whether the step removes the group's members, and no offset has gone back since the plan was made. Those
+    members keep committing while the operator reads the preview."""
+    if not (step.arguments.get("remove_members") and change.before and seen):
+        return False
+    return all(seen["offsets"].get(name, -1) >= offset for name, offset in change.before["offsets"].items())
+
+
+def without_new_offsets(undo: Plan, snapshot: Snapshot) -> Plan:
+    """Return the undo that expects no offset in the partitions that had none before the change. A reset does not list
+    those partitions in its earlier state."""
+
+    def completed(change: Change) -> Change:
+        resource, now, wanted = change
+        if resource.kind != "group" or not (now and wanted and "offsets" in wanted):
+            return change
+        return change._replace(after={**wanted, "offsets": dict.fromkeys(now.get("offsets", ())) | wanted["offsets"]})
+
+    return undo._replace(changes=tuple(map(completed, undo.changes)))
+
+
+@action(
+    "group.set_offsets",
+    _offset_effects,
+    words="set offsets",
+    is_restorable=True,
+    harms_clients=True,
+    tolerates=_has_only_advanced,
+    tabled_as="offsets",
+)
 def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> dict[Any, Any]:
     """Set a group's offsets, and delete those that are None. For `remove_members`, see `live_reset.py`. Kafka has no
     dry run for these requests."""
@@ -129,7 +159,12 @@ def _metadata_and_epoch(cluster: Cluster, arguments: SetOffsetsArguments, at: To
     return (arguments.get("metadata") or {}).get(key(at), ""), epoch if is_same_topic else -1
 
 
-@action("group.delete", on_each("group", "group", Risk.DESTRUCTIVE, deletes=True), apis=("DeleteGroups",))
+@action(
+    "group.delete",
+    on_each("group", "group", Risk.DESTRUCTIVE, deletes=True),
+    apis=("DeleteGroups",),
+    summary=lambda plan: (f"delete {len(plan.steps)} groups", deleted_groups(plan)),
+)
 def delete(session: Session, arguments: GroupArguments, dry: bool) -> dict[Any, Any]:
     """Delete the group. Kafka has no dry run for this request."""
     if dry:

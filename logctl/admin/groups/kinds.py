@@ -3,7 +3,7 @@
 from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.groups.changes import delete, observe_groups, set_offsets
+from logctl.admin.groups.changes import delete, observe_groups, set_offsets, without_new_offsets
 from logctl.admin.groups.consequences import offset_consequences, removed_member_consequences
 from logctl.admin.groups.log_starts import with_readable_offsets
 from logctl.admin.groups.members import observe_members, remove
@@ -17,6 +17,7 @@ GROUP_KIND: Final = ResourceKind(
     check_new_plan=with_readable_offsets,
     check_aim=check_offsets,
     check_undo=refuse_late_undo,
+    fit_undo=without_new_offsets,
     shown_by="group describe",
     undo_restores_data=True,
     not_restored=("type",),
@@ -28,4 +29,5 @@ MEMBER_KIND: Final = ResourceKind(
     observe=observe_members,
     consequences=(removed_member_consequences,),
     shown_by="group members",
+    ended_sentence="member {name} had already left",
 )

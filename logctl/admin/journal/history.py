@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from copy import copy
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.admin.changes.action_groups import AUXILIARY, CLEANING_UP, REASSIGNING, RECOVERING_QUORUM, ROLLING
 from logctl.admin.changes.consequence import ListedConsequence
-from logctl.admin.changes.cordons import without_cordons
-from logctl.admin.changes.operation import CLEANING_UP, Plan
+from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.plan_files import plan_from, state_file_owners
+from logctl.admin.changes.skipped import Skipped, without_skipped
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import join_names
@@ -31,7 +32,6 @@ UNDONE: Final = "undone"
 PARTLY_UNDONE: Final = "partly undone"
 OF_PLAYBOOKS: Final = "playbook"
 """Events of the journal that begin so belong to runs of playbooks (admin/playbooks/runs)."""
-_ROLLING_ACTIONS: Final = ("restart.node", "service.restart", "program.replace", "engine.switch")
 _STEPS_WIDTH: Final = 110
 STATES: Final = (DONE, PARTLY, FAILED, UNKNOWN, INTERRUPTED, HANDED_OVER, RUNNING, UNDONE, PARTLY_UNDONE)
 
@@ -90,7 +90,7 @@ class JournalledPlan:
         self.overrides = _overrides(planned)
         self.allowed: list[str] = [*planned.get("allowed", ())]
         """The kinds of harm that were allowed, at the start and at each resume."""
-        self._skipped_cordons: tuple[str, ...] = ()
+        self._skipped: Skipped = {}
 
     @property
     def title(self) -> str:
@@ -102,7 +102,7 @@ class JournalledPlan:
         destructive steps first."""
         if not (self.is_of_state_files and (steps := self.document["steps"])):
             return self.title
-        steps = [step for step in steps if not step["action"].startswith(("throttles.", "min-isr."))] or steps
+        steps = [step for step in steps if step["action"] not in AUXILIARY] or steps
         sentences = [step["sentence"] for step in sorted(steps, key=lambda step: step["risk"] != "destructive")]
         if len(work := join_names(sentences)) > _STEPS_WIDTH:
             first = sentences[0] if len(sentences[0]) <= _STEPS_WIDTH else f"{sentences[0][:_STEPS_WIDTH]}..."
@@ -127,15 +127,15 @@ class JournalledPlan:
     @property
     def moves_replicas(self) -> bool:
         """Return whether the plan starts or cancels a reassignment."""
-        return any(step["action"] in ("replicas.move", "move.cancel") for step in self.document["steps"])
+        return any(step["action"] in REASSIGNING for step in self.document["steps"])
 
     @property
     def recovers_quorum(self) -> bool:
-        return any(step["action"] == "metadata-log.recover" for step in self.document["steps"])
+        return any(step["action"] in RECOVERING_QUORUM for step in self.document["steps"])
 
     @property
     def restarts_nodes(self) -> bool:
-        return any(step["action"] in _ROLLING_ACTIONS for step in self.document["steps"])
+        return any(step["action"] in ROLLING for step in self.document["steps"])
 
     @property
     def state(self) -> str:
@@ -149,12 +149,12 @@ class JournalledPlan:
     def plan(self) -> Plan:
         """Parse the recorded plan. Raises UsageError if this version of logctl cannot read the plan."""
         plan = plan_from(self.document, f"plan {self.plan_id} in the audit journal")
-        return without_cordons(plan, self._skipped_cordons)
+        return without_skipped(plan, self._skipped)
 
-    def without_cordons(self, brokers: tuple[str, ...]) -> JournalledPlan:
-        """Return a copy whose plan leaves out the cordons of these brokers."""
+    def without(self, skipped: Skipped) -> JournalledPlan:
+        """Return a copy whose plan leaves out these resources."""
         record = copy(self)
-        record._skipped_cordons = brokers
+        record._skipped = skipped
         return record
 
     def step(self, number: int) -> StepRecord:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from logctl.admin.changes.action_groups import SWITCHING_SHARING
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
@@ -15,7 +16,7 @@ from logctl.client.routing import Cluster
 
 def journal_to_write(session: Session, plan: Plan | None = None) -> Journal:
     """Return the journal for a change or a playbook run. A change of a service may have asked no broker."""
-    if plan and any(step.action.startswith("sharing.") for step in plan.steps):
+    if plan and any(step.action in SWITCHING_SHARING for step in plan.steps):
         from logctl.admin.journal.publishing import SwitchingJournal
 
         return SwitchingJournal(session)

@@ -6,7 +6,7 @@ since by others is not touched, nor is a topic that was deleted and made again u
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
@@ -24,9 +24,9 @@ from logctl.admin.changes.operation import (
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.resource_kinds import kind_of_action, resource_kind
 from logctl.admin.changes.reversibility import (
+    needing_undo,
     nodes_gone,
     undo_obstacle,
-    without_returning_elections,
 )
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State, merged
 from logctl.admin.changes.state_check import (
@@ -42,7 +42,6 @@ from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.journal.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.journal.recorded_clusters import made_on_copy, refuse_other_cluster
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
-from logctl.admin.journal.tier_undo import without_lower_retention
 from logctl.admin.journal.unrecorded import unrecorded_settings
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.plugins import hooks
@@ -130,7 +129,7 @@ class UndoPlan(NamedTuple):
         """Return the undo of another machine's plan, which leaves out the saved topics and names their restores. The
         plan may be forged, so no store of its choice is read. If only those topics are left, raises OperationFailed,
         or StalePlan for a topic that exists again."""
-        saved = [step for step in self._sent_steps(claimed) if step.action == "topic.delete" and _saves(step)]
+        saved = [step for step in self._sent_steps(claimed) if action_facts(step.action).deletes_topic and _saves(step)]
         topics = {Resource("topic", step.arguments["name"]) for step in saved}
         changes = tuple(change for change in claimed.changes if change.resource not in topics)
         reasons = [(step, reason) for step in saved if (reason := _restore_reason(step, snapshot))]
@@ -171,14 +170,14 @@ class UndoPlan(NamedTuple):
         there = self._resources_to_undo(plan, sent, snapshot)
         steps = [plan.steps[number] for number in reversed(sent) if there.intersection(about(plan, plan.steps[number]))]
         gone = nodes_gone(steps)
-        obstacles = ((step, undo_obstacle(step, gone)) for step in without_returning_elections(plan, steps))
+        obstacles = ((step, undo_obstacle(step, gone)) for step in needing_undo(plan, steps))
         hopeless = [(step, reason) for step, reason in obstacles if reason]
         lasting = [step for step in steps if undo_obstacle(step, gone)]
-        growing = [step for step in lasting if step.action == "topic.add_partitions"]  # settings can go back
-        lost = {resource for step in lasting if step not in growing for resource in about(plan, step)}
-        kept = [step for step in steps if step not in growing and not lost.intersection(about(plan, step))]
-        grown = {resource for step in growing for resource in about(plan, step)}
-        lost |= grown.difference(*(about(plan, step) for step in kept))
+        partial = [step for step in lasting if action_facts(step.action).lasting_fields]  # other fields can go back
+        lost = {resource for step in lasting if step not in partial for resource in about(plan, step)}
+        kept = [step for step in steps if step not in partial and not lost.intersection(about(plan, step))]
+        fixed = {one: action_facts(step.action).lasting_fields for step in partial for one in about(plan, step)}
+        lost |= set(fixed).difference(*(about(plan, step) for step in kept))
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:
             raise OperationFailed(
@@ -189,7 +188,7 @@ class UndoPlan(NamedTuple):
             hint = "set the earlier value with `logctl config set`"
             raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(unrecorded)}", hint)
         changes = [
-            _without_partitions(change) if change.resource in grown else change
+            _without_fields(change, fixed[change.resource]) if change.resource in fixed else change
             for change in reversed(plan.changes)
             if change.resource in there - lost
         ]
@@ -199,18 +198,17 @@ class UndoPlan(NamedTuple):
         )
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
-            changes=tuple(
-                _reversed_change(change, state_of(snapshot, change.resource), self.record) for change in changes
-            ),
-            steps=tuple(_undo_step(plan, _in_present_order(step, snapshot)) for step in kept),
+            changes=tuple(_reversed_change(change, state_of(snapshot, change.resource)) for change in changes),
+            steps=tuple(_undo_step(plan, step) for step in kept),
             notes=() if steps else (self._nothing_to_undo(plan, snapshot),),
             not_undone=(*dict.fromkeys(left_out), *unrecorded, *vanished_warnings(plan, snapshot)),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
             undoes=self.record.plan_id,
         )
-        if any(change.resource.kind == "tier" for change in changes):
-            undo = without_lower_retention(undo, snapshot)
+        for kind in dict.fromkeys(change.resource.kind for change in changes):
+            if fit_undo := resource_kind(kind).fit_undo:
+                undo = fit_undo(undo, snapshot)
         return undo._replace(warnings=undo.not_undone)
 
     def _nothing_to_undo(self, plan: Plan, snapshot: Snapshot) -> str:
@@ -271,7 +269,7 @@ def _saves(step: Step) -> bool:
 
 def _deletes_records(step: Step) -> bool:
     """Return whether the step deletes records that a backup may have."""
-    return _saves(step) or step.action == "topic.delete"
+    return _saves(step) or action_facts(step.action).deletes_topic
 
 
 def _restore_reason(deletion: Step, snapshot: Snapshot) -> str:
@@ -292,11 +290,8 @@ def _restorable(change: Change) -> Change:
     return change._replace(before={name: value for name, value in change.before.items() if name not in lost})
 
 
-def _without_partitions(change: Change) -> Change:
-    """Return a topic's change without its number of partitions."""
-    before, after = (
-        {key: value for key, value in (state or {}).items() if key != "partitions"} for state in change[1:]
-    )
+def _without_fields(change: Change, fields: Collection[str]) -> Change:
+    before, after = ({key: value for key, value in (state or {}).items() if key not in fields} for state in change[1:])
     return change._replace(before=before, after=after)
 
 
@@ -308,18 +303,6 @@ def _may_have_effect(step: Step, record: StepRecord) -> bool:
     return record.state != "not begun"
 
 
-def _in_present_order(step: Step, snapshot: Snapshot) -> Step:
-    """Return a move with the order that its replicas have now, which the undo of its undo must restore. A later change
-    of the preferred leader does not make a move stale."""
-    if step.action != "replicas.move":
-        return step
-    partitions = []
-    for topic, number, brokers in step.arguments["partitions"]:
-        present = (state_of(snapshot, Resource("replicas", f"{topic}:{number}")) or {}).get("replicas", ())
-        partitions.append([topic, number, present if set(present) == set(brokers) else brokers])
-    return step._replace(arguments={**step.arguments, "partitions": partitions})
-
-
 def _undo_step(plan: Plan, step: Step) -> Step:
     assert step.undo is not None
     back = step.undo
@@ -329,7 +312,7 @@ def _undo_step(plan: Plan, step: Step) -> Step:
     return Step(back.action, back.sentence, back.arguments, back.risk, about(plan, step), redo, step.gates)
 
 
-def _reversed_change(change: Change, seen: State, record: JournalledPlan) -> Change:
+def _reversed_change(change: Change, seen: State) -> Change:
     if seen is None or change.after is None:
         return Change(change.resource, seen, change.before)
     now = _only(seen, change.after)
@@ -337,10 +320,6 @@ def _reversed_change(change: Change, seen: State, record: JournalledPlan) -> Cha
         now["id"] = seen["id"]
     if BY_STEP in change.after:
         return Change(change.resource, now, {**(change.before or {}), BY_STEP: True})
-    if change.resource.kind == "group" and change.before and "offsets" in change.before:
-        # A reset does not list the partitions that had no offset. The undo deletes their offsets.
-        offsets = dict.fromkeys(change.after["offsets"]) | change.before["offsets"]
-        return Change(change.resource, now, {**change.before, "offsets": offsets})
     return Change(change.resource, now, change.before)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, note, notes_only
-from logctl.admin.changes.operation import LOWER_MIN_ISR, Plan
+from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
@@ -18,6 +18,7 @@ from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, with_min_isr, wit
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.journalled import grid_moves
+from logctl.admin.moves.lowered_minimum import LOWER_MIN_ISR
 from logctl.admin.moves.outlook import disk_consequences, fullest_disk, placement_consequences
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, WaveThrottle
 from logctl.admin.moves.reassignments import MOVES, held, targets_in

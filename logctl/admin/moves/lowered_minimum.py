@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
-from logctl.admin.changes.operation import LOWER_MIN_ISR, RESTORE_MIN_ISR, Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.held import first_names
@@ -37,6 +37,8 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
 
+LOWER_MIN_ISR: Final = "min-isr.lower"
+RESTORE_MIN_ISR: Final = "min-isr.restore"
 SETTING: Final = "min.insync.replicas"
 MINIMUMS: Final = Resource("min-isr", "moved topics")
 _RESTORE_HINT: Final = "when the reassignment has ended, run `logctl reassign throttle clear` to restore the setting"
@@ -149,7 +151,23 @@ def _write(session: Session, values: Mapping[str, str | None], dry: bool) -> Non
         raise OperationFailed(f"the new {SETTING} of {topics_text(values)} is not visible", _RESTORE_HINT)
 
 
-@action(LOWER_MIN_ISR, on_each("topic", "topics", Risk.DISRUPTIVE), words=f"lower {SETTING}", is_temporary=True)
+def _with_own_minimum(step: Step, resource: Resource, seen: State) -> State:
+    """Return a topic's state with the value that the plan restores after its moves."""
+    if resource.kind != "topic" or not seen or not (minimum := (seen.get("configs") or {}).get(SETTING)):
+        return seen
+    if (lowering := step.arguments["topics"].get(resource.name)) and lowering["lowered"] == minimum:
+        return {**seen, "configs": {**seen["configs"], SETTING: lowering["own"]}}
+    return seen
+
+
+@action(
+    LOWER_MIN_ISR,
+    on_each("topic", "topics", Risk.DISRUPTIVE),
+    words=f"lower {SETTING}",
+    is_temporary=True,
+    is_due=lambda resumed: resumed.has_due("replicas.move"),  # a failed run has restored the setting
+    lasting_state=_with_own_minimum,
+)
 def lower_minimums(session: Session, arguments: MinimumArguments, dry: bool) -> Outcomes:
     """Set the temporary values, except where an operator has changed the setting since the plan was made."""
     topics, values = arguments["topics"], {}

@@ -10,10 +10,10 @@ its topics name the throttled replicas.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Final
 
 from logctl.admin.changes.automatic_rates import is_automatic
 from logctl.admin.changes.config_values import entries_of
-from logctl.admin.changes.operation import RESTORE_THROTTLES
 from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.moves.limits import MoveLimits
@@ -23,6 +23,8 @@ from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+
+RESTORE_THROTTLES: Final = "throttles.restore"
 
 
 def rates_in_use(cluster: Cluster, deadline: Deadline) -> set[tuple[str, str]]:

@@ -23,7 +23,7 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.automatic_rates import as_automatic, is_automatic
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import Outcomes
-from logctl.admin.changes.operation import IMPLIED, RESTORE_THROTTLES, Change, Plan, Step, Undo
+from logctl.admin.changes.operation import IMPLIED, Change, Plan, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource
 from logctl.admin.configs.changes import alter_settings
@@ -32,7 +32,7 @@ from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.balance.waves import Wave
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import first_names
-from logctl.admin.moves.overlap import rates_in_use
+from logctl.admin.moves.overlap import RESTORE_THROTTLES, rates_in_use
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
 from logctl.client.admin.configs import Entity
 from logctl.client.admin.partitions import under_way

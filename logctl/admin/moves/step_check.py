@@ -6,10 +6,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.changes.cordons import lifted_cordons
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
+from logctl.admin.moves.cordons import lifted_cordons
 from logctl.admin.moves.drain import drained_brokers, refuse_hidden_replicas
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, facts_of, with_min_isr
 from logctl.admin.moves.gates import ClosedGate, cancel_gates, closed_gates, pass_gates

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from logctl.admin.changes.cordons import lifted_cordons
 from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, observe
+from logctl.admin.changes.state_check import state_of
 from logctl.admin.contexts.session import Session
+from logctl.admin.moves.cordons import lifted_cordons
 from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, unclaimed_settings
 from logctl.admin.moves.limits import pace_of
@@ -29,6 +30,22 @@ def completed_undo(plan: Plan, session: Session) -> Plan:
         return with_default_throttle(plan, session)
     settings = unclaimed_settings(observe(session, SnapshotRequest(None, resources=(CLAIMS, UNCLAIMED))))
     return plan._replace(steps=tuple(_with_lists(step, settings) for step in plan.steps))
+
+
+def with_present_orders(undo: Plan, snapshot: Snapshot) -> Plan:
+    """Return the undo whose own undo restores the order that the replicas have now. A later change of the preferred
+    leader does not make a move stale."""
+
+    def in_present_order(step: Step) -> Step:
+        if step.undo is None or step.undo.action != "replicas.move":
+            return step
+        partitions = []
+        for topic, number, brokers in step.undo.arguments["partitions"]:
+            present = (state_of(snapshot, Resource("replicas", f"{topic}:{number}")) or {}).get("replicas", ())
+            partitions.append([topic, number, present if set(present) == set(brokers) else brokers])
+        return step._replace(undo=step.undo._replace(arguments={**step.undo.arguments, "partitions": partitions}))
+
+    return undo._replace(steps=tuple(map(in_present_order, undo.steps)))
 
 
 def _moves_again(undo: Plan, session: Session) -> Plan:

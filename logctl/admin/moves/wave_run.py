@@ -22,12 +22,13 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.changes.action import action
+from logctl.admin.changes.action import ResumedStep, action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext, TopicChange
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction, StepStalled
 from logctl.admin.changes.operation import Risk
-from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.snapshot import DISPLACED, Resource
+from logctl.admin.changes.state_check import state_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.journal import entry_time
 from logctl.admin.listings.units import rate_text
@@ -75,7 +76,25 @@ def _placement(arguments: MoveArguments) -> TopicChange:
     return TopicChange(placed=placed)
 
 
-@action("replicas.move", _move_effects, _placement, apis=("AlterPartitionReassignments", "ListPartitionReassignments"))
+def _is_due(resumed: ResumedStep) -> bool:
+    """Return whether the step is left to do. The cluster finishes a wave by itself, but not the wave's elections."""
+    if resumed.is_open or not (resumed.is_cut_short and resumed.step.arguments.get("elects")):
+        return resumed.is_open
+    return any((state_of(resumed.snapshot, resource) or {}).get(DISPLACED) for resource in resumed.resources)
+
+
+def _target_brokers(arguments: MoveArguments) -> set[int]:
+    return {broker for _, _, brokers in arguments["partitions"] for broker in brokers}
+
+
+@action(
+    "replicas.move",
+    _move_effects,
+    _placement,
+    apis=("AlterPartitionReassignments", "ListPartitionReassignments"),
+    is_due=_is_due,
+    needed_nodes=_target_brokers,
+)
 def move_replicas(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
     """Move one wave of replicas. Kafka has no dry run for this request."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.cordons import CORDON_SETTING, skipped_cordon_warning
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
+from logctl.admin.moves.cordons import CORDON_SETTING, skipped_cordon_warning
 from logctl.admin.moves.held import refuse_unknown
 from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.admin.configs import Entity

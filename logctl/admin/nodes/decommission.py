@@ -280,7 +280,7 @@ def observe_directories(session: Session, names: tuple[str, ...]) -> ObservedSta
 # -- doing -------------------------------------------------------------------------------------------------------------
 
 
-@action("node.stop")
+@action("node.stop", removes_node=True)
 def stop_node(session: Session, arguments: LocalNodeArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that stops a node of this machine in order; one that does not run is stopped."""
     log_dir, node_id = str(arguments["log_dir"]), int(arguments["node_id"])
@@ -309,7 +309,7 @@ def _wait_for_the_process(node: LocalNode, deadline: Deadline) -> None:
         )
 
 
-@action("broker.forget", apis=("UnregisterBroker",))
+@action("broker.forget", apis=("UnregisterBroker",), removes_node=True)
 def forget_broker(session: Session, arguments: BrokerArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that unregisters a broker. It waits until a broker that has just stopped is fenced, because a running
     broker must stay registered."""
@@ -333,7 +333,7 @@ def wait_until_fenced(session: Session, node_id: int) -> None:
         )
 
 
-@action("node.set-aside")
+@action("node.set-aside", removes_node=True)
 def set_aside(session: Session, arguments: LocalNodeArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that renames the directory of a removed node, and removes the node from the folder's settings."""
     log_dir, folder, node_id = Path(arguments["log_dir"]), Path(arguments["folder"]), int(arguments["node_id"])

@@ -342,7 +342,7 @@ def _listeners(quorum: Quorum, node_id: int) -> list[str]:
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-@action("voter.add", apis=("AddRaftVoter",))
+@action("voter.add", apis=("AddRaftVoter",), needed_nodes=lambda arguments: [int(arguments["node_id"])])
 def add_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """Give a node a vote once the node has caught up. Kafka has no dry run for this request."""
 

@@ -183,7 +183,24 @@ def _election_effects(arguments: ElectArguments, context: StepContext) -> Iterat
         yield from on_each("topic", "partitions", Risk.DESTRUCTIVE, deletes=True)(arguments, context)
 
 
-@action("partition.elect", _election_effects, apis=("ElectLeaders",), words="elect leaders")
+def _is_undone_by(election: Step, plan: Plan, undone: Sequence[Step]) -> bool:
+    """Return whether the undo of the plan's moves reverses the election. That undo elects the earlier preferred
+    replicas, so it does if those replicas were the leaders."""
+    preferred = {
+        f"{topic}:{number}": brokers[0]
+        for step in reversed(undone)
+        if step.action == "replicas.move" and step.undo
+        for topic, number, brokers in step.undo.arguments.get("partitions", ())
+    }
+    returning = {
+        resource
+        for resource, before, _ in plan.changes
+        if resource.kind == "partition" and (before or {}).get("leader", -1) == preferred.get(resource.name, "")
+    }
+    return bool(election.about) and returning.issuperset(election.about)
+
+
+@action("partition.elect", _election_effects, apis=("ElectLeaders",), words="elect leaders", is_undone_by=_is_undone_by)
 def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, Any]:
     """Elect the leaders of an Elect step. Kafka has no dry run for this request. A partition that no longer needs an
     election counts as done."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from logctl.admin.changes.action import action_facts
+from logctl.admin.changes.action import action_facts, trimmed_topics
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.risk import Risk
 from logctl.admin.expressions.expressions import shown
@@ -76,7 +76,7 @@ def _identity(step: Step) -> str:
 
 def _resource_names(plan: Plan, step: Step) -> set[str]:
     resources = step.about or [effect.resource for effect in plan.effects if effect.resource]
-    return set(step.trimmed_topics) or {resource.name for resource in resources}
+    return set(trimmed_topics(step)) or {resource.name for resource in resources}
 
 
 def _argument_names(command: ChangeStep) -> set[str]:

@@ -11,11 +11,12 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, unknown
-from logctl.admin.changes.operation import LOWER_MIN_ISR, Change, Plan, Step, overlaid
+from logctl.admin.changes.operation import Change, Plan, Step, overlaid
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.dead_letters import DEAD_LETTERS_DROPPED, dead_letter_consequences
 from logctl.admin.effects.estimates import consequences_of
+from logctl.admin.moves.lowered_minimum import LOWER_MIN_ISR
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.admin.playbooks.projection import can_affect
 from logctl.admin.users.consequences import user_consequences

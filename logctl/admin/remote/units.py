@@ -222,7 +222,7 @@ def _leaving_machine(session: Session, arguments: UnitArguments) -> Iterator[tup
             ) from error
 
 
-@action("unit.disable")
+@action("unit.disable", removes_node=True)
 def disable_unit(session: Session, arguments: UnitArguments, dry: bool) -> Outcomes:
     """Stop a drained node, and keep the node from starting at a boot."""
     name, node_id = str(arguments["node"]), int(arguments["node_id"])

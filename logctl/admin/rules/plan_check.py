@@ -10,13 +10,17 @@ from logctl.admin.changes.guard import RulesCheck, broken_rules_text
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import JOURNAL_TOPIC, RULES_TOPIC, team_topics
+from logctl.admin.plugins import RuledAction
 from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, rules_files
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.rules.rules_file import SiteRules
 
-_CLIENT_ACTIONS: Final = ("record.", "group.read")
+GROUP_READ: Final = RuledAction("group.read", "group", "group")
+"""Consuming as a member of a group. As for producing, only the guard sees such a step."""
+_WRITES: Final = "record."
+_CLIENT_ACTIONS: Final = (_WRITES, GROUP_READ.action)
 Judge = Callable[["SiteRules"], Iterable[str]]
 """Returns a sentence for each of these rules that the plan breaks."""
 
@@ -37,10 +41,19 @@ def rules_check(session: Session, plan: Plan, judge: Judge) -> RulesCheck:
         _ask_named_cluster(session)
     if plan.cluster_id or session.cluster.cluster_id:
         broken += _of_cluster(session, plan, judge) if _reaches_broker(session, plan) else _of_copy(plan, judge)
-    checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules)
+    checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules, hint=_client_hint(plan))
     if checked.broken and checked.override:
         session.cluster.warn_operator(f"overriding the rules: {broken_rules_text(checked.broken)}")
     return checked
+
+
+def _client_hint(plan: Plan) -> str:
+    """Return what a refused producer or consumer can do, or '' for any other plan."""
+    if all(step.action == GROUP_READ.action for step in plan.steps):
+        return "read with another group, or without a group"
+    if all(step.action.startswith(_WRITES) for step in plan.steps):
+        return "the topic does not exist: check its name, or create it with `logctl topic create`"
+    return ""
 
 
 def _ask_named_cluster(session: Session) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from logctl.admin.changes.action import trimmed_topics
 from logctl.admin.changes.operation import Change, Operation, Plan, SimpleOperation, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.compaction.cleaner_settings import (
@@ -99,7 +100,7 @@ def review_trim(arguments: TrimArguments) -> Operation:
         planned = trimming.plan(snapshot)
         steps = [step._replace(arguments={**step.arguments, **identity}) for step in planned.steps]
         if claimed := arguments.get("own_settings"):
-            steps = [with_policy(step, _present(snapshot, step.trimmed_topics[0], claimed)) for step in steps]
+            steps = [with_policy(step, _present(snapshot, trimmed_topics(step)[0], claimed)) for step in steps]
         return planned._replace(steps=tuple(steps))
 
     return SimpleOperation(trimming.wants()._replace(topics=tuple(by_topic(trimming.cuts)), configs=True), plan)

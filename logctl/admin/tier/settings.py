@@ -20,8 +20,8 @@ from logctl.admin.configs.changes import ConfigArguments, change_settings
 from logctl.admin.configs.effects import setting_change, setting_effects
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.tier.listing import limits_text
+from logctl.admin.tier.undo import CONFIGURE, TOTAL_LIMITS, without_lower_retention
 from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, topic_tier
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.common.errors import LogctlError
@@ -109,4 +109,5 @@ TIER_KIND: Final = ResourceKind(
     changes_topics=True,
     has_wide_consequences=True,
     shown_by="tier status",
+    fit_undo=without_lower_retention,
 )

@@ -10,10 +10,10 @@ from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings, config_arguments
 from logctl.admin.configs.inheritance import inherited
-from logctl.admin.journal.tier_undo import TOTAL_LIMITS
 from logctl.admin.listings.wording import join_names
 from logctl.admin.tier.listing import limits_text
 from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, configure, tier_of, tier_state
+from logctl.admin.tier.undo import TOTAL_LIMITS
 from logctl.admin.topics.tier_status import COPY_DISABLE, topic_tier
 from logctl.client.admin.configs import Entity
 from logctl.client.names import TEAM_TOPICS, check_name, unknown_topics

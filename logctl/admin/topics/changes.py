@@ -295,7 +295,11 @@ def _deleted_topic(arguments: Mapping[str, Any]) -> TopicChange:
 
 
 @action(
-    "topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True), _deleted_topic, apis=("DeleteTopics",)
+    "topic.delete",
+    on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True),
+    _deleted_topic,
+    apis=("DeleteTopics",),
+    deletes_topic=True,
 )
 def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
     """Delete the topic of a DeleteTopics step. Kafka has no dry run for this request."""

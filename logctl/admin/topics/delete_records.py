@@ -311,7 +311,11 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-@action("log.trim", trim_effects, apis=("ListOffsets", "DeleteRecords"), words="delete records")
+def _cut_topics(arguments: TrimArguments) -> list[str]:
+    return list(dict.fromkeys(str(topic) for topic, *_ in arguments["cuts"]))
+
+
+@action("log.trim", trim_effects, apis=("ListOffsets", "DeleteRecords"), words="delete records", trims=_cut_topics)
 def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
     """Delete the records of a Trim step. Kafka has no dry run for the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple, NotRequired
 
-from logctl.admin.changes.action import action
+from logctl.admin.changes.action import ResumedStep, action
 from logctl.admin.changes.effect import Effect, StepContext, TopicChange
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.changes.state_check import agrees, state_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
 from logctl.admin.partitions.cordoned import explain_placement
@@ -145,6 +146,15 @@ def _growth(arguments: AddPartitionsArguments) -> TopicChange:
     return TopicChange(placed={arguments["name"]: placed}, partitions=arguments["total"])
 
 
+def _is_due(resumed: ResumedStep) -> bool:
+    """Return whether the step is left to do. Once the partitions exist, only the groups' offsets may be left."""
+    arguments = resumed.step.arguments
+    topic = state_of(resumed.snapshot, Resource("topic", str(arguments.get("name"))))
+    if agrees(topic, {"partitions": arguments.get("total")}):
+        return resumed.is_cut_short and "start_groups" in arguments
+    return resumed.is_open
+
+
 @action(
     "topic.add_partitions",
     _growth_effects,
@@ -154,6 +164,8 @@ def _growth(arguments: AddPartitionsArguments) -> TopicChange:
     validates=True,
     keeps_validity=True,
     harms_clients=True,
+    is_due=_is_due,
+    lasting_fields=("partitions",),
 )
 def grow(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes | RunningAction:
     """Add partitions, and start the topic's groups there. A plan of an earlier release changes no group."""

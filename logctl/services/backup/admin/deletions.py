@@ -12,6 +12,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, NotRequired, TypedDict
 
+from logctl.admin.changes.action import trimmed_topics
 from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
@@ -81,7 +82,7 @@ def _deleted_topic(step: Step) -> str:
     """Return the topic whose records the step deletes without saving them, or ''."""
     if SAVE_FIRST in step.arguments:
         return ""
-    if trimmed := step.trimmed_topics:
+    if trimmed := trimmed_topics(step):
         return trimmed[0]
     return str(step.arguments["name"]) if step.action == "topic.delete" else ""
 
@@ -297,7 +298,7 @@ def _hint_without_labels(steps: Sequence[Step], target: ClusterTarget, own_store
     """Return the commands for steps that name no point: those of another machine, and deletions that saved nothing.
     Only the operator's own store is searched, because another machine's plan may be forged."""
     is_saved = any(step.arguments.get(AUTHOR_SAVES) for step in steps)
-    deleted = {_deleted_topic(step): step.arguments.get("id") for step in steps if not step.trimmed_topics}
+    deleted = {_deleted_topic(step): step.arguments.get("id") for step in steps if not trimmed_topics(step)}
     commands = _last_point_commands(deleted, own_store) if own_store else {}
     hints = []
     if commands:
@@ -310,7 +311,7 @@ def _hint_without_labels(steps: Sequence[Step], target: ClusterTarget, own_store
             store = "the store in which the plan's author has saved the records (`logctl audit show` names that store)"
         command = command_for(target, " ".join(["logctl backup restore", *missing]))
         hints.append(f"set {BACKUP_STORE_VARIABLE} to {store}, and run `{command}`")
-    if any(step.trimmed_topics for step in steps):
+    if any(trimmed_topics(step) for step in steps):
         hints.append(f"for trimmed records, in the store that `logctl audit show` names, {_ANY_POINT}")
     return "; ".join(hints)
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
+from logctl.admin.changes.action import trimmed_topics
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences
@@ -17,7 +18,7 @@ from logctl.services.mirror.model.names import mirror_names
 
 def trimmed_copy_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each active mirror whose copies the plan trims."""
-    topics = {topic for step in plan.steps for topic in step.trimmed_topics}
+    topics = {topic for step in plan.steps for topic in trimmed_topics(step)}
     cluster, deadline = session.cluster, session.deadline
     for name in mirror_names(topic.name for topic in cluster.refresh(deadline, None).topics) if topics else ():
         from logctl.services.mirror.model.control import read_control

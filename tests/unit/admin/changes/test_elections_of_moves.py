@@ -5,8 +5,8 @@ from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes import state_check
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
-from logctl.admin.changes.reversibility import without_returning_elections
-from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.reversibility import needing_undo
+from logctl.admin.changes.snapshot import DISPLACED, Resource, Snapshot
 
 FIRST, SECOND = Resource("partition", "t:0"), Resource("partition", "t:1")
 MOVE = Step("replicas.move", "", {}, about=(FIRST,), undo=Undo("replicas.move", "", {"partitions": [("t", 0, [1, 2])]}))
@@ -24,7 +24,7 @@ ELECT = Step("partition.elect", "", {}, about=(FIRST,))
 )
 def test_the_undo_of_a_move_reverses_an_election_only_if_it_returns_the_leader(move, election, leader, is_reversed):
     plan = Plan("", (Change(FIRST, {"leader": leader}, {}),))
-    assert without_returning_elections(plan, [move, election]) == ([move] if is_reversed else [move, election])
+    assert needing_undo(plan, [move, election]) == ([move] if is_reversed else [move, election])
 
 
 @pytest.mark.parametrize(
@@ -33,6 +33,6 @@ def test_the_undo_of_a_move_reverses_an_election_only_if_it_returns_the_leader(m
 )
 def test_a_finished_wave_is_repeated_only_if_its_elections_were_cut_short(monkeypatch, elects, begun, done, steps):
     fix_results(monkeypatch, state_check, standings=dict.fromkeys((FIRST, SECOND), state_check.ChangeState.DONE))
-    monkeypatch.setattr(state_check, "state_of", lambda _, resource: {state_check.DISPLACED: resource == FIRST})
+    seen = Snapshot(states={FIRST: {DISPLACED: True}, SECOND: {}})
     plan = Plan("", steps=(Step("replicas.move", "", {"elects": elects}, about=(FIRST, SECOND)),))
-    assert state_check.remaining(plan, done, None, begun).steps == steps
+    assert state_check.remaining(plan, done, seen, begun).steps == steps

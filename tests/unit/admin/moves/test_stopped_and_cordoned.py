@@ -5,12 +5,13 @@ from unittest.mock import Mock
 
 import pytest
 
-from logctl.admin.changes.cordons import CORDON_SETTING, stopped_cordons, without_cordons
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.skipped import skipped_changes, without_skipped
 from logctl.admin.changes.snapshot import DISPLACED, Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import remaining
 from logctl.admin.moves import undo_throttle
 from logctl.admin.moves.balance.waves import ReplicaMove
+from logctl.admin.moves.cordons import CORDON_SETTING
 from logctl.admin.moves.facts import room_bytes
 from logctl.admin.moves.journalled import listed_state
 from logctl.admin.moves.leftovers import OpenClaim, restoration
@@ -51,7 +52,7 @@ def test_the_moves_of_a_drain_are_due_without_the_cordon_of_a_stopped_broker():
     wants = SnapshotRequest(settings=(Entity(*BROKER),))
     plan, session = Plan("", (cordon, MOVED), (CORDON, wave([1, 4], [1, 2])), wants=wants), Mock()
     session.cluster.refresh.return_value.brokers = {1, 2}
-    plan = without_cordons(plan, stopped_cordons(plan, session))
+    plan = without_skipped(plan, skipped_changes(plan, session))
     assert plan.wants.settings == ()
     assert plan.warnings[0].startswith("broker 4 is down, so its cordon is skipped")
     assert remaining(plan, (), Snapshot(states={REPLICAS: MOVED.before})).steps == (1,)

@@ -5,9 +5,11 @@ from types import SimpleNamespace
 import pytest
 from support.fakes.move_snapshots import gated, snapshot
 
-from logctl.admin.changes.cordons import CORDON_SETTING, with_kept_cordons
+from logctl.admin.changes import consequence
 from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.skipped import reporting_skipped
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
+from logctl.admin.moves.cordons import CORDON_SETTING
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.common.errors import OperationFailed
 
@@ -34,6 +36,6 @@ def test_new_replicas_for_a_broker_that_stays_cordoned_have_a_warning(cordoned, 
 
 def test_an_undo_reports_the_cordon_of_a_stopped_broker_as_not_undone():
     undo = SimpleNamespace(wants=SnapshotRequest, plan=lambda _: Plan("", not_undone=("other",)))
-    plan = with_kept_cordons(undo, ["3"]).plan(None)
+    plan = reporting_skipped(undo, {Resource("broker", "3"): consequence.warning("cordon-skipped", "down")}).plan(None)
     assert plan.not_undone == ("other", *plan.warnings)
     assert len(plan.warnings) == 1
