@@ -10,7 +10,7 @@ that the plan is to stop, and that has ended by itself, is no reason to refuse. 
 refused whole if the cluster rejects one of its values. For each step:
 
 - A step that is about a resource which failed, or whose outcome is unknown, in an earlier step is not begun.
-  The failure of a part counts for the resource that owns the part.
+  The failure of a partition's replicas counts for the partition and its topic.
 - A failure does not hold up steps about other resources, unless they are disruptive: a disruptive plan stops at the
   first failure. Safe steps and destructive ones (each was confirmed) go on.
 - A gate that finds something ends the run: before the first step at once, so that the operator can check; between steps
@@ -21,7 +21,8 @@ refused whole if the cluster rejects one of its values. For each step:
   it as interrupted.
 
 A step whose answer was lost, and that the client could not repeat, is not a failure yet: verification decides. What was
-not begun is reported as failed, with the reason, so that every resource of the plan is accounted for.
+not begun is reported as failed, with the reason, so that every resource of the plan is accounted for. However
+a run ends, its error names what the cluster has refused.
 """
 
 from __future__ import annotations
@@ -54,8 +55,9 @@ from logctl.admin.changes.events import (
     Waiting,
     rolling_failure,
 )
+from logctl.admin.changes.failures import add_refusals, joined_error, not_reached, not_seen, with_name
 from logctl.admin.changes.operation import SAVE_FIRST, Change, DeletionBackup, Plan, Risk, Step, refuse_other_services
-from logctl.admin.changes.resource_kinds import find_action, resource_kind
+from logctl.admin.changes.resource_kinds import find_action
 from logctl.admin.changes.skipped import skipped_changes, without_skipped
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import (
@@ -246,6 +248,10 @@ class _Run:
         self._recorder = recorder
         self._accepted: set[Resource] = set()
         self._failed: dict[Resource, LogctlError] = {}
+        self._refused: dict[Resource, LogctlError] = {}
+        """The failures that steps have reported, also steps that have not ended."""
+        self._abandoned: dict[Resource, LogctlError] = {}
+        """The resources of steps that have failed whole, with the step's error."""
         self._sentences = sentences
         self._seen: dict[Resource, State] = {}
         self._contested = contested(plan)
@@ -266,20 +272,23 @@ class _Run:
                     if isinstance(event, Remains):
                         self._write(self._recorder.remains, event.consequence)
                         self._unmet += [event.consequence.sentence] if event.fails else []
+                    elif isinstance(event, ItemFailed) and self._is_refusal(event.error):
+                        self._refused[event.resource] = event.error
                     yield event
                 except BaseException as thrown:
                     event = events.throw(thrown)
                 else:
                     event = next(events)
 
+    def _is_refusal(self, error: LogctlError) -> bool:
+        """Return whether the error is a step's own, and not the reason why a step was left out."""
+        return error is not self._halt and not isinstance(error, StepLeftOut)
+
     def _events(self) -> Generator[Event]:
         self._recorder.planned()
         try:
             yield PlanBegun(self._recorder.plan_id, len(self._left.steps))
-            yield from self._run_steps()
-            self._refuse_when_cancelled()
-            if not isinstance(self._halt, Unreachable | DeadlineExceeded):
-                yield from self._verify()
+            yield from self._run_and_verify()
             self._raise_failures()
             yield from check_aims(self._plan, self._session)
             if self._unmet:
@@ -299,6 +308,18 @@ class _Run:
             self._end("interrupted", None)
             raise
         self._end("done", None)
+
+    def _run_and_verify(self) -> Iterator[Event]:
+        try:
+            yield from self._run_steps()
+            self._refuse_when_cancelled()
+            if isinstance(self._halt, StepStalled):
+                raise self._halt
+            if not isinstance(self._halt, Unreachable | DeadlineExceeded):
+                yield from self._verify()
+        except LogctlError as error:
+            add_refusals(error, self._refused)
+            raise
 
     def _end(self, outcome: str, error: LogctlError | None) -> None:
         """Record the end of the plan, if the journal can be written. A plan without an end counts as interrupted."""
@@ -408,6 +429,8 @@ class _Run:
         if isinstance(outcomes, ExplainedOutcomes):
             self._sentences.update(outcomes.sentences)
             self._seen.update(outcomes.seen)
+        if (errors := [*filter(None, outcomes.values())]) and len(errors) == len(outcomes):
+            self._abandoned.update(dict.fromkeys(resources, errors[0]))
         for resource, error in outcomes.items():
             if error is None:
                 self._accepted.add(resource)
@@ -447,8 +470,14 @@ class _Run:
                 yield from there
             seen_now = {event.change.resource for event in there}
             expected = [change for change in expected if change.resource not in seen_now]
-            if expected and (self._deadline.expired or any(BY_STEP in (change.after or {}) for change in expected)):
-                raise self._doubt or _not_seen(expected, self._accepted, self._deadline)
+            is_last = self._deadline.expired or any(BY_STEP in (change.after or {}) for change in expected)
+            if is_last or patience.expired:
+                expected = yield from self._drop_hopeless(expected)
+            if expected and is_last:
+                if self._doubt or not self._failed:
+                    raise self._doubt or not_seen(expected, self._accepted, self._deadline)
+                yield from (self._note_failure(resource, not_reached(resource)) for resource, _, _ in expected)
+                return
             failures = [now.failures.get(change.resource.name) for change in expected]
             if failures and all(isinstance(failure, ClosesAtRequest) for failure in failures):
                 raise self._doubt or DeadlineExceeded(
@@ -458,6 +487,13 @@ class _Run:
             if expected:
                 yield Waiting(len(expected), total)
                 backoff.pause(self._deadline if patience.expired else patience)
+
+    def _drop_hopeless(self, unseen: Sequence[Change]) -> Generator[Event, None, list[Change]]:
+        """Report the changes that only a failed step was to make, and return the others."""
+        for resource, _, _ in unseen:
+            if resource in self._abandoned and resource not in self._accepted and resource not in self._doubtful:
+                yield self._note_failure(resource, self._abandoned[resource])
+        return [change for change in unseen if change.resource not in self._failed]
 
     def _drop_ignored(self, expected: Sequence[Change], now: Snapshot) -> Generator[Event, None, list[Change]]:
         """Report what the cluster has accepted but ignored, and return the changes that can still become visible."""
@@ -497,8 +533,6 @@ class _Run:
     # -- the end -----------------------------------------------------------------------------------------------------
 
     def _raise_failures(self) -> None:
-        if isinstance(self._halt, StepStalled):
-            raise self._halt
         failed = self._failed
         changes = len({change.resource for change in self._plan.changes}.union(failed))
         if not failed:
@@ -507,10 +541,12 @@ class _Run:
         nothing_done = not self._accepted and not self._doubtful and not self._left.settled
         if len({id(error) for error in errors}) == 1 and (changes == 1 or nothing_done):
             raise errors[0]
-        sentences = [_with_name(resource, error) for resource, error in failed.items()]
+        sentences = [with_name(resource, error) for resource, error in failed.items()]
         if isinstance(self._halt, DeadlineExceeded):
             message = f"{self._halt.message}: {len(failed)} of {changes} changes were not made"
-            raise DeadlineExceeded(message, "raise --timeout to allow more time")
+            timeout = DeadlineExceeded(message, "raise --timeout to allow more time")
+            add_refusals(timeout, self._refused)
+            raise timeout
         by_step = [BY_STEP in (change.after or {}) for change in self._plan.changes]
         if by_step and all(by_step) and not self._plan.services:
             raise rolling_failure(errors, changes)
@@ -518,24 +554,8 @@ class _Run:
             kinds = {Declined if isinstance(error, GateRefusal) else type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed
             as_lines = any(action_facts(step.action).explains_errors for step in self._plan.steps)
-            raise _joined_error(kind, [str(error) for error in errors], as_lines=as_lines)
+            raise joined_error(kind, [str(error) for error in errors], as_lines=as_lines)
         raise PartialFailure(f"{len(failed)} of {changes} changes failed", [*sentences, *self._unmet])
-
-
-def _joined_error(kind: type[LogctlError], sentences: Sequence[str], *, as_lines: bool) -> LogctlError:
-    message = "; ".join(dict.fromkeys(sentences))
-    error = kind(message) if kind.__init__ is LogctlError.__init__ else OperationFailed(message)
-    if as_lines:
-        error.lines = tuple(dict.fromkeys(sentences))
-    return error
-
-
-def _with_name(resource: Resource, error: LogctlError) -> str:
-    """Return the error's sentence, with the resource and Kafka's name of the error if it contains neither."""
-    said = str(error)
-    if error.kafka_name and error.kafka_name not in said:
-        said = f"{error.kafka_name}: {said}"
-    return said if str(resource) in said else f"{resource}: {said}"
 
 
 def _outcome_of(error: LogctlError) -> str:
@@ -545,13 +565,3 @@ def _outcome_of(error: LogctlError) -> str:
 
 
 _UNSEEN: Final = OperationFailed("the cluster's state could not be read")
-
-
-def _not_seen(changes: Sequence[Change], accepted: set[Resource], deadline: Deadline) -> DeadlineExceeded:
-    names = ", ".join(str(change.resource) for change in changes[:5])
-    look = resource_kind(changes[0].resource.kind).shown_by
-    outcome = "accepted" if all(change.resource in accepted for change in changes) else "sent"
-    return DeadlineExceeded(
-        f"the change to {names} was {outcome}, but its result is not visible after {deadline.timeout_s:g} s",
-        f"the change may still be in progress: check with `logctl {look}`, or raise --timeout",
-    )

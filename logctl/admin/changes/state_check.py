@@ -103,8 +103,10 @@ def gone_sentence(change: Change, seen: State) -> str:
 
 
 def with_owners(resources: set[Resource]) -> set[Resource]:
-    """Return the resources, and the topics of the partitions whose replicas are among them."""
-    return resources | {Resource("topic", name.partition(":")[0]) for kind, name in resources if kind == "replicas"}
+    """Return the resources, and the partitions and topics whose replicas are among them."""
+    places = [name for kind, name in resources if kind == "replicas"]
+    partitions = {Resource("partition", place) for place in places}
+    return resources | partitions | {Resource("topic", place.partition(":")[0]) for place in places}
 
 
 def vanished_warnings(plan: Plan, snapshot: Snapshot) -> tuple[str, ...]:

@@ -25,6 +25,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Source
 from logctl.admin.changes.events import GateRefusal, Remains, StepStarted
+from logctl.admin.changes.failures import full_message
 from logctl.admin.changes.guard import by_kind, harm_sentences, name_of, unallowed
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview import warning_sentences
@@ -272,7 +273,7 @@ class PlaybookRun:
             failed = (record for record in reversed(self._step_records.values()) if record.error == error.message)
             record = self._step_records.get(key) or next(failed, PlaybookStepRecord(key, kind_name(step.kind), FAILED))
             place = "" if record.key == key else f"step {step_label(record.key)}, "
-            self._failures.append(f"{place}{record.title}: {error.message}")
+            self._failures.append(f"{place}{record.title}: {full_message(error)}")
 
     def _step(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         if self._session.deadline.cancelled:
@@ -299,7 +300,7 @@ class PlaybookRun:
             raise
         except LogctlError as error:
             failed = self._step_records[key]._replace(state=FAILED, error=error.message, succeeded=None)
-            yield self._note(failed, error.message)
+            yield self._note(failed, full_message(error))
             raise
         attempt = self._step_records[key].attempt
         kept = value if step.register or (step.undo and value == UNCHANGED) else None
@@ -329,7 +330,7 @@ class PlaybookRun:
                 if record.attempt > step.retries or not can_retry(error) or self._session.deadline.cancelled:
                     raise
                 self._note(record._replace(attempt=record.attempt + 1, error=error.message))
-                failed = f"attempt {record.attempt} of {step.retries + 1} failed: {error.message}"
+                failed = f"attempt {record.attempt} of {step.retries + 1} failed: {full_message(error)}"
             yield PlaybookRetries(key, f"{failed}; trying again in {step.retry_delay_s:g} s")
             self._now(step.retry_delay_s).deadline.pause(step.retry_delay_s)
             if self._session.deadline.cancelled:

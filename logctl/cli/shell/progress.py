@@ -13,6 +13,7 @@ from logctl.admin.changes.account import ChangeAccount
 from logctl.admin.changes.events import (
     Verified,
 )
+from logctl.admin.changes.failures import with_failures, with_name
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.outcomes import progress_text
 from logctl.admin.changes.snapshot import Resource
@@ -65,8 +66,11 @@ class Account(ChangeAccount):
             return
         done = {event.change.resource for event in self.seen}
         sent = [resource for resource in self.accepted if resource not in done]
-        rest = [change.resource for change in self.plan.changes if change.resource not in {*done, *sent}]
+        known = {*done, *sent, *self.failed}
+        rest = [change.resource for change in self.plan.changes if change.resource not in known]
         output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and verified")
+        if failures := [with_name(resource, error) for resource, error in self.failed.items()]:
+            output.note(with_failures(f"{counted(len(failures), 'change')} failed", failures))
         if self._under_way is not None:
             how_far = progress_text(self._under_way)
             output.note(f"step '{self._sentence}' keeps running in the cluster after the interruption: {how_far}")

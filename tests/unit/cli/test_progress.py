@@ -11,7 +11,7 @@ from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 from support.waiting import wait_until
 
-from logctl.admin.changes.events import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
+from logctl.admin.changes.events import GateClosed, ItemDone, ItemFailed, PlanBegun, Progressed, StepStarted, Waiting
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.target import restored_resource
 from logctl.admin.runner import ChangeRun
@@ -80,6 +80,16 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     events.add(ItemDone(plan.changes[0].resource))
     events.interrupted()
     assert "keeps running in the cluster" not in capsys.readouterr().err
+
+
+def test_an_interrupt_does_not_hide_a_refusal(capsys):
+    plan = fake_resources.painting("a", "b")
+    events = Account(plan)
+    events.add(PlanBegun(None, 2))
+    events.add(ItemFailed(plan.changes[0].resource, OperationFailed("TOO_WET")))
+    events.interrupted()
+    [line] = [line for line in capsys.readouterr().err.splitlines() if "toy a" in line]
+    assert "TOO_WET" in line
 
 
 def test_an_interrupted_restore_is_neither_running_nor_unchanged(capsys):

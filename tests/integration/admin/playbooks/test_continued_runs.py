@@ -2,6 +2,7 @@
 
 import pytest
 
+from logctl.admin.topics import changes
 from logctl.common.errors import Declined, OperationFailed, PartialFailure, StalePlan
 
 LIMIT = "{change: quota set, with: {user: NAME, limits: {producer_byte_rate: 1024}}}"
@@ -116,3 +117,18 @@ def test_facts_show_what_the_steps_did(plan):
     )
     result = plan(LIMIT, reset, *(f'{{tell: "${{{fact}}}"}}' for fact in facts)).apply(yes=True)
     assert result.reports == ("0+0", "1024.0", "4", "0", "true")
+
+
+def test_a_run_that_goes_on_names_the_refused_part_of_a_step(plan, kafka, name, monkeypatch):
+    def refuse_one(session, arguments, dry):
+        if not dry and arguments["name"].endswith("-b"):
+            raise OperationFailed("POLICY_VIOLATION")
+        return delete(session, arguments, dry)
+
+    delete = changes.delete.function
+    monkeypatch.setattr(changes.delete, "function", refuse_one)
+    for suffix in "ab":
+        kafka.topic.create(f"{name}-{suffix}").apply(yes=True)
+    with pytest.raises(PartialFailure) as ended:
+        plan("{change: topic delete, with: {topics: [NAME-a, NAME-b]}, on_failure: continue}").apply(yes=True)
+    assert "POLICY_VIOLATION" in ended.value.failures[0]
