@@ -7,6 +7,7 @@ from typing import Any, Final, Protocol
 from logctl.admin.changes.consequence import Source
 from logctl.admin.changes.events import (
     ChangeIgnored,
+    ChangeOverwritten,
     Event,
     GateClosed,
     ItemDone,
@@ -112,6 +113,8 @@ class ChangeAccount:
     def advise(self, error: LogctlError) -> None:
         """Add to the hint how to go on, where something was done and something is left."""
         open_end = isinstance(error, DeadlineExceeded) or bool(self.accepted and self.failed)
+        if any(isinstance(failure, ChangeOverwritten) for failure in self.failed.values()):
+            return  # a resume and an undo would be refused as stale
         if self.begun and self.plan_id is not None and open_end and not isinstance(error, ChangeIgnored):
             error.hint = "; ".join(filter(None, [error.hint, self.how_to_go_on(error)]))
 

@@ -67,6 +67,9 @@ class ActionFacts:
     """Decides whether a step is left to do, where the states of its resources do not show that."""
     tolerates: Callable[[Step, Change, State], bool] | None = None
     """Returns whether a new plan may begin although a resource of the step has changed to this state."""
+    sets_at_once: bool = False
+    """The values go from the old to the wanted ones in one write, and only administrators change them. Any other value
+    is then another client's (`other_values.py`)."""
     lasting_state: Callable[[Step, Resource, State], State] | None = None
     """Returns the state of any resource of the plan without the values that the step sets for a while."""
 

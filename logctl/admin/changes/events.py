@@ -26,6 +26,13 @@ class ChangeIgnored(OperationFailed):
     """The cluster has accepted a change without any effect, so there is nothing to resume or undo."""
 
 
+class ChangeOverwritten(OperationFailed):
+    """The cluster has accepted a change, but shows another client's values, so a resume would be stale. `present`: the
+    values by field; empty if the resource was deleted."""
+
+    present: Mapping[str, object] = {}
+
+
 class GateRefusal(Declined):
     """A step was not started, because its health checks did not pass. `allowable`: the gates that --allow opens."""
 

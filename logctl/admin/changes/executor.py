@@ -57,6 +57,7 @@ from logctl.admin.changes.events import (
 )
 from logctl.admin.changes.failures import add_refusals, joined_error, not_reached, not_seen, with_name
 from logctl.admin.changes.operation import SAVE_FIRST, Change, DeletionBackup, Plan, Risk, Step, refuse_other_services
+from logctl.admin.changes.other_values import OtherValues
 from logctl.admin.changes.resource_kinds import find_action
 from logctl.admin.changes.skipped import skipped_changes, without_skipped
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
@@ -459,6 +460,7 @@ class _Run:
         expected = [change for change in self._plan.changes if change.resource not in settled]
         total = len(expected)
         backoff, patience = Backoff(), self._deadline.at_most(_PROPAGATION_S)
+        others = OtherValues(self._plan)
         while expected:
             self._refuse_when_cancelled()
             now = self._observe(expected)
@@ -470,6 +472,7 @@ class _Run:
                 yield from there
             seen_now = {event.change.resource for event in there}
             expected = [change for change in expected if change.resource not in seen_now]
+            expected = yield from self._drop_overwritten(expected, now, others)
             is_last = self._deadline.expired or any(BY_STEP in (change.after or {}) for change in expected)
             if is_last or patience.expired:
                 expected = yield from self._drop_hopeless(expected)
@@ -487,6 +490,15 @@ class _Run:
             if expected:
                 yield Waiting(len(expected), total)
                 backoff.pause(self._deadline if patience.expired else patience)
+
+    def _drop_overwritten(
+        self, unseen: Sequence[Change], now: Snapshot, others: OtherValues
+    ) -> Generator[Event, None, list[Change]]:
+        """Report the accepted changes that another client has overwritten, and return the others."""
+        for change in unseen:
+            if change.resource in self._accepted and (error := others.overwritten(change, now)):
+                yield self._note_failure(change.resource, error)
+        return [change for change in unseen if change.resource not in self._failed]
 
     def _drop_hopeless(self, unseen: Sequence[Change]) -> Generator[Event, None, list[Change]]:
         """Report the changes that only a failed step was to make, and return the others."""

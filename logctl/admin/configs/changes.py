@@ -330,6 +330,7 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
     words="change settings",
     validates=True,
     is_restorable=True,
+    sets_at_once=True,
     tabled_as="settings",
 )
 def change_settings(session: Session, arguments: ConfigArguments, dry: bool) -> dict[Any, LogctlError | None]:

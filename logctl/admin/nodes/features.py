@@ -288,7 +288,7 @@ def _levels(levels: Mapping[str, int]) -> str:
     return ", ".join(f"{name} to {level_text(name, level)}" for name, level in levels.items())
 
 
-@action("feature.update", apis=("UpdateFeatures",))
+@action("feature.update", apis=("UpdateFeatures",), sets_at_once=True)
 def update_features(session: Session, arguments: UpdateArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeFeatures' step. `dry`: the controller validates only, where it can (UpdateFeatures 1)."""
     refusals = update_feature_levels(

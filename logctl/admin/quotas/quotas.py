@@ -379,7 +379,7 @@ def _figure(key: str, value: float) -> str:
     return limit_text(key, value) + (f" {limit.each}" if limit is not None else "")
 
 
-@action("quota.change", _quota_effects, apis=("AlterClientQuotas",), validates=True)
+@action("quota.change", _quota_effects, apis=("AlterClientQuotas",), validates=True, sets_at_once=True)
 def change_quota(session: Session, arguments: QuotaArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """Alter the quota of a ChangeQuota step. `dry`: the broker validates only."""
     subject = subject_from(arguments["entity"])

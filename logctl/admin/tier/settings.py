@@ -92,7 +92,7 @@ def _tier_effects(arguments: ConfigArguments, context: StepContext) -> Iterator[
             )
 
 
-@action(CONFIGURE, _tier_effects, setting_change, is_restorable=True)
+@action(CONFIGURE, _tier_effects, setting_change, is_restorable=True, sets_at_once=True)
 def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
     outcomes = change_settings(session, arguments, dry)

@@ -165,6 +165,7 @@ def _is_due(resumed: ResumedStep) -> bool:
     keeps_validity=True,
     harms_clients=True,
     is_due=_is_due,
+    sets_at_once=True,
     lasting_fields=("partitions",),
 )
 def grow(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes | RunningAction:

@@ -213,7 +213,7 @@ def _outcome(subject: str | None, setting: str, value: str | None, when: str) ->
     return f"{_owner(subject)} {when} {state}"
 
 
-@action("registry.compatibility")
+@action("registry.compatibility", sets_at_once=True)
 def set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, level = arguments["subject"], arguments["value"]
     if not dry:
@@ -223,7 +223,7 @@ def set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outco
     return _done(subject, COMPATIBILITY, level)
 
 
-@action("registry.mode")
+@action("registry.mode", sets_at_once=True)
 def set_mode(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, mode, force = arguments["subject"], arguments["value"], bool(arguments["force"])
     registry = registry_of(session)
