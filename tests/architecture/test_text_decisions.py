@@ -56,7 +56,7 @@ STORED_TEXT = {
 }
 """The functions that read a log or a served format, which has only the sentence."""
 REPETITIONS = {
-    "admin/changes/executor.py:_with_name": "the resource, and Kafka's name of the error",
+    "admin/changes/failures.py:with_name": "the resource, and Kafka's name of the error",
     "admin/changes/preview.py:_is_named": "the resource",
     "admin/health/causes/listing.py:repeats_finding": "a finding that a cause quotes",
     "admin/playbooks/account.py:advise": "the command that continues the run",
