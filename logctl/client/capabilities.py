@@ -19,6 +19,7 @@ from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import refuse_broken_api
 from logctl.client.routing import Cluster, NeedsKRaft, refusal
+from logctl.common.advice import Command
 from logctl.wire.api import API, BY_NAME, OWN_KEYS
 
 if TYPE_CHECKING:
@@ -154,7 +155,7 @@ def lacking(api: str) -> NotOffered:
         origin = f"Apache Kafka offers (in KRaft mode since {since})"
     return NotOffered(
         f"this cluster does not offer {api} (API key {key}), which {origin}",
-        "run `logctl cluster capabilities` to list the supported APIs",
+        f"run {Command('cluster capabilities')} to list the supported APIs",
     )
 
 
@@ -163,7 +164,7 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
     key, ours = BY_NAME[api].key, BY_NAME[api].versions
     offered = cluster.client.versions(cluster.entrance(deadline)).get(key)
     if api in _OF_KRAFT and cluster.uses_zookeeper:
-        hint = "`logctl node list` shows the brokers and the controller"
+        hint = f"{Command('node list')} shows the brokers and the controller"
         raise NeedsKRaft(f"this cluster uses ZooKeeper, and {api} requires a cluster with a KRaft quorum", hint)
     if offered is None:
         raise lacking(api)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import PatternFinding, is_pattern, matches
 from logctl.tier.names import METADATA_TOPIC
@@ -74,16 +75,15 @@ def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFa
     near = near_names(names[0], existing)
     if near:
         return MisspelledTopic(what, f"did you mean the topic {' or '.join(near)}?")
-    create = f"; to create a new topic, run `logctl topic create {names[0]}`" if legal(names[0]) else ""
-    return NotFound(what, f"list the topics with `logctl topic list`{create}")
+    create = f"; to create a new topic, run {Command(t'topic create {names[0]}')}" if legal(names[0]) else ""
+    return NotFound(what, f"list the topics with {Command('topic list')}{create}")
 
 
-def no_match(
-    findings: Sequence[PatternFinding], hint: str = "run `logctl topic list` to list the topics"
-) -> OperationFailed:
+def no_match(findings: Sequence[PatternFinding], hint: str = "") -> OperationFailed:
     """Return the refusal for patterns that no topic matches. `hint` is used if no finding has a hint."""
     hint = next((finding.hint for finding in findings if finding.hint), hint)
-    return OperationFailed("; ".join(finding.message for finding in findings) or "no topic matches", hint)
+    message = "; ".join(finding.message for finding in findings) or "no topic matches"
+    return OperationFailed(message, hint or f"run {Command('topic list')} to list the topics")
 
 
 def near_names(name: str, existing: Iterable[str]) -> list[str]:

@@ -31,6 +31,7 @@ from logctl.client.connection.dial import AdvertisedUnreachable
 from logctl.client.connection.link import Address, NotOffered
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.metadata_request import metadata_request as metadata_request
+from logctl.common.advice import Command
 from logctl.common.errors import (
     AccessDenied,
     AlreadyExists,
@@ -512,7 +513,7 @@ def leaderless(places: Iterable[tuple[str, int]]) -> OperationFailed:
     several = len(named) > 1 or named[0].startswith("partitions")
     return OperationFailed(
         f"{' and '.join(named)} {'have' if several else 'has'} no leader",
-        "run `logctl partition list --offline` to list the partitions without a leader",
+        f"run {Command('partition list --offline')} to list the partitions without a leader",
     )
 
 

@@ -29,6 +29,7 @@ from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.common.system.clocks import boot_time_s
 from logctl.wire import errors
@@ -109,7 +110,7 @@ def partitions_error(topic: str, partitions: int) -> UnsuitableTopic | None:
     return UnsuitableTopic(
         f"topic {topic} has {partitions} partitions, but must have one, to keep all its records in order",
         f"replace {topic} with a topic that has one partition; for a schema registry, move the schemas to the new "
-        "topic with `logctl schema export` and `logctl schema import`",
+        f"topic with {Command('schema export')} and {Command('schema import')}",
     )
 
 
@@ -119,7 +120,7 @@ def policy_error(topic: str, policy: str | None) -> UnsuitableTopic | None:
         return None
     return UnsuitableTopic(
         f"topic {topic} has cleanup.policy={policy}, so retention would delete its records",
-        f"run `logctl topic alter {topic} --config cleanup.policy=compact`",
+        f"run {Command(t'topic alter {topic} --config cleanup.policy=compact')}",
     )
 
 

@@ -14,6 +14,7 @@ from collections.abc import Callable, Collection, Iterable
 from functools import lru_cache
 from typing import Final, NamedTuple
 
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.regex_spelling import (
     literal_spelling,
@@ -155,7 +156,7 @@ def require_matches(
     findings = checked_patterns(patterns, names, noun, option)
     for finding in findings:
         if finding.is_unmatched:
-            raise finding.refusal(hint or f"run `logctl {noun} list` to list the {noun}s")
+            raise finding.refusal(hint or f"run {Command(t'{noun} list')} to list the {noun}s")
     return [finding.sentence for finding in findings]
 
 

@@ -21,6 +21,7 @@ from textual.message import Message
 from textual.widget import Widget
 
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import selected_cluster
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.system import console
 from logctl.tui.charts.keys import with_chart_actions
@@ -136,6 +137,13 @@ class DashboardApp(App[None], inherit_bindings=False):
     def compose(self) -> ComposeResult:
         yield from (self._top, self._tabs, self.frame, self._prompt, self._status)
 
+    def on_load(self) -> None:
+        selected_cluster.set(self)  # the tasks of all widgets inherit this
+
+    def flags_for(self, words: Sequence[str]) -> list[str]:
+        """Return the flags with which an advised command reaches the cluster that is shown now."""
+        return self.cluster.flags_for(words) if self.cluster else []
+
     async def on_mount(self) -> None:
         self._mounted = True
         self._tell_store()
@@ -145,7 +153,6 @@ class DashboardApp(App[None], inherit_bindings=False):
     def _tell_store(self) -> None:
         """Give the views what they need to know of the shown cluster."""
         self.store.is_read_only = bool(self.refusal_of_changes)
-        self.store.advice = str if self.cluster is None else self.cluster.advice
         self.store.shown_command = str if self.cluster is None else self.cluster.shown_command
 
     def on_resize(self) -> None:
@@ -505,7 +512,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._status.show_notice(StatusNotice(sentence, error))
 
     def say_error(self, error: LogctlError) -> None:
-        self.say(self.store.advice(error.with_hint()), error=True)
+        self.say(error.with_hint(), error=True)
 
     def recording_failed(self, sentence: str) -> None:
         """Nothing more can be recorded."""

@@ -12,7 +12,6 @@ import pytest
 from support.command_parser import UNKNOWN, suggestion_fault
 
 from logctl.admin.catalogue.needed_apis import commands_by_api
-from logctl.admin.lag import words as lag_words
 from logctl.cli.completion import complete
 from logctl.client.capabilities import CAPABILITIES
 
@@ -80,6 +79,5 @@ def test_every_suggested_command_parses() -> None:
     sources = (path.read_text(encoding="utf-8") for path in FILES if path.suffix == ".py")
     trees = (ast.parse(source) for source in sources if re.search(r'logctl[ "]|read_remedy', source))
     lines = [words for tree in trees for node in ast.walk(tree) for words in suggested_in(node)]
-    lines += [line.split() for _, line in (*lag_words._REMEDIES.values(), *lag_words._SHARE_REMEDIES.values())]
-    assert len(lines) > 500
+    assert len(lines) > 100
     assert {" ".join(words): fault for words in lines if (fault := suggestion_fault(words))} == {}

@@ -26,6 +26,7 @@ from logctl.admin.changes.outcomes import outcome, progress_text, repeats_outcom
 from logctl.admin.changes.preview import service_lines
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.listings.wording import with_noun
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError
 from logctl.security.secrets import concealed
 
@@ -119,20 +120,20 @@ class ChangeAccount:
             error.hint = "; ".join(filter(None, [error.hint, self.how_to_go_on(error)]))
 
     def how_to_go_on(self, cause: LogctlError | None = None) -> str:
-        going = f"continue the unfinished change with `logctl audit resume {self.plan_id}`"
+        going = f"continue the unfinished change with {Command(t'audit resume {self.plan_id}')}"
         errors = [*self.failed.values(), *([cause] if cause else [])]
         stopped = sorted({broker for error in errors for broker in error.stopped_brokers})
         if any(error.is_withdrawn for error in errors):
             if any(resource.kind == "throttles" for resource in self.failed):
                 when = f"after the start of {with_noun('broker', stopped)}, " if stopped else ""
-                return f"{when}remove the throttle of the cancelled moves with `logctl reassign throttle clear`"
-            going = f"start the cancelled moves again with `logctl audit resume {self.plan_id}`"
+                return f"{when}remove the throttle of the cancelled moves with {Command('reassign throttle clear')}"
+            going = f"start the cancelled moves again with {Command(t'audit resume {self.plan_id}')}"
         if stopped:
             return f"after the start of {with_noun('broker', stopped)}, {going}"
         if any(error.kafka_name in _INVALID_INPUT for error in self.failed.values()):
             going = "correct the refused values in the file or the arguments, and repeat the command"
         if any(step.undo is not None for step in self.plan.steps):
-            going += f", or undo the completed steps with `logctl audit undo {self.plan_id}`"
+            going += f", or undo the completed steps with {Command(t'audit undo {self.plan_id}')}"
         return going
 
     def _reported(self) -> list[Verified]:

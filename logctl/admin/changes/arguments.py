@@ -19,6 +19,7 @@ from enum import Enum
 from inspect import Parameter, signature
 from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.security.secrets import Secret
 
@@ -237,7 +238,7 @@ def named_values(texts: Sequence[str], option: str = "", form: str = "NAME=VALUE
         if not equals or not name:
             if form in ("NAME=VALUE", "SETTING=VALUE"):
                 is_config_set = form == "SETTING=VALUE" and not option
-                hint = "to restore a setting's default, run `logctl config unset`" if is_config_set else ""
+                hint = f"to restore a setting's default, run {Command('config unset')}" if is_config_set else ""
                 raise UsageError(f"{lead}{text}: a setting has the form name=value", hint)
             raise UsageError(f"{lead}{text}: a valid argument has the form {form.lower()}")
         if name in values:

@@ -78,6 +78,7 @@ from logctl.client.connection.client import ClosesAtRequest
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.validation import unvalidated_sentence
+from logctl.common.advice import Command
 from logctl.common.errors import (
     AccessDenied,
     Cancelled,
@@ -352,7 +353,7 @@ class _Run:
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
                 refusal = f"the plan step was not started ({step.sentence}); reason: {'; '.join(sentences)}"
-                hint = f"run `logctl audit resume` once these health checks pass: {', '.join(step.gates)}"
+                hint = f"run {Command('audit resume')} once these health checks pass: {', '.join(step.gates)}"
                 self._halt = GateRefusal(refusal, hint)
             if self._halt is not None:
                 return
@@ -364,7 +365,7 @@ class _Run:
 
     def _refuse_when_cancelled(self) -> None:
         if self._deadline.cancelled:
-            hint = "the change may be partly applied: find it with `logctl audit list`, then resume or undo it"
+            hint = f"the change may be partly applied: find it with {Command('audit list')}, then resume or undo it"
             raise Cancelled("cancelled", hint)
 
     def _findings(self, step: Step) -> tuple[str, ...]:

@@ -9,6 +9,7 @@ from logctl.admin.changes.operation import Change
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure
 
 _FAILURES_SHOWN: Final = 10
@@ -51,17 +52,17 @@ def with_name(resource: Resource, error: LogctlError) -> str:
 def not_seen(changes: Sequence[Change], accepted: set[Resource], deadline: Deadline) -> DeadlineExceeded:
     """Return the error of a run in which nothing has failed, but these changes did not appear in time."""
     names = ", ".join(str(change.resource) for change in changes[:5])
-    look = resource_kind(changes[0].resource.kind).shown_by
+    look = Command(resource_kind(changes[0].resource.kind).shown_by)
     outcome = "accepted" if all(change.resource in accepted for change in changes) else "sent"
     return DeadlineExceeded(
         f"the change to {names} was {outcome}, but its result is not visible after {deadline.timeout_s:g} s",
-        f"the change may still be in progress: check with `logctl {look}`, or raise --timeout",
+        f"the change may still be in progress: check with {look}, or raise --timeout",
     )
 
 
 def not_reached(resource: Resource) -> OperationFailed:
     """Return the failure of a change that did not appear after another change of its plan has failed."""
-    look = resource_kind(resource.kind).shown_by
+    look = Command(resource_kind(resource.kind).shown_by)
     return OperationFailed(
-        f"{resource} was not seen in the wanted state, which may depend on a failed step", f"check with `logctl {look}`"
+        f"{resource} was not seen in the wanted state, which may depend on a failed step", f"check with {look}"
     )

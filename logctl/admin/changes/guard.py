@@ -30,6 +30,7 @@ from logctl.admin.changes.consequence_classes import ConsequenceClass
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError
 
 NONE: Final = "none"
@@ -244,7 +245,7 @@ def _forbidden(plan: Plan, inputs: GuardInputs) -> GuardDecision | None:
         return GuardDecision(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(inputs)} expects cluster {expected}, but is connected to {connected}",
-            "run `logctl cluster info` to check which cluster the context's addresses reach",
+            f"run {Command('cluster info')} to check which cluster the context's addresses reach",
         )
     if inputs.level not in (NONE, CONFIRM, TYPE_NAME):
         unknown = f" because its protection level, --guard {inputs.level!r}, is unknown to this logctl"

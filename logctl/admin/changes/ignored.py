@@ -13,6 +13,7 @@ from logctl.admin.changes.state_check import agrees, state_of
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.description import ClusterDescription, Support, description_of
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Unreachable
 
 
@@ -66,6 +67,6 @@ def _reduced(change: Change, now: Snapshot, settings: TopicSettings, description
                 remains.append(Remains(warning("unknown", message, topic=topic)))
     if ignored:
         message = f"topic {topic}: {description.sentence(Support.IGNORED, ', '.join(ignored))}"
-        advice = f"leave that out of the command or file; `logctl topic describe {topic}` shows what applies"
+        advice = f"leave that out of the command or file; {Command(t'topic describe {topic}')} shows what applies"
         remains.append(Remains(warning("settings-ignored", message, advice, topic=topic), fails=True))
     return ReducedChange(change._replace(after=after), tuple(remains))

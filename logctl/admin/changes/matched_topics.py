@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from logctl.client.names import no_match
+from logctl.common.advice import Command
 from logctl.common.patterns import checked_patterns, matches, regex_findings
 
 
@@ -40,7 +41,7 @@ def match_topics(
     others = sorted({*candidates} - {*named})
     matched = [name for name in others if matches(name, patterns) or (regex and re.fullmatch(regex, name))]
     if not (named or matched or missing_ok):
-        raise no_match(findings, "run `logctl group lag` to list committed offsets") if owner else no_match(findings)
+        raise no_match(findings, f"run {Command('group lag')} to list committed offsets" if owner else "")
     return MatchedTopics(
         names=(*named, *(name for name in matched if name not in internal)),
         notes=tuple(f"topic {name} is an internal topic and is skipped" for name in matched if name in internal),

@@ -16,6 +16,7 @@ from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.changes.state_check import about, agrees, flat, state_of
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.security.secrets import concealed
 
 LASTING_S: Final = 3.0
@@ -66,10 +67,10 @@ def _error(change: Change, values: dict[str, Any]) -> ChangeOverwritten:
     wanted = concealed({_field(path): after[path] for path in values})
     differences = (f"{field} is {_text(value)} instead of {_text(wanted[field])}" for field, value in present.items())
     deed = f"set another value: {', '.join(differences)}" if values else "deleted it"
-    look = resource_kind(change.resource.kind).shown_by
+    look = Command(resource_kind(change.resource.kind).shown_by)
     error = ChangeOverwritten(
         f"{change.resource} was changed, but another client has since {deed}",
-        f"check with `logctl {look}` and `logctl audit list`, and repeat the command if the change is still wanted",
+        f"check with {look} and {Command('audit list')}, and repeat the command if the change is still wanted",
     )
     error.present = present
     return error

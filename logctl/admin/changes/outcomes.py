@@ -13,6 +13,7 @@ from logctl.admin.listings.cells import place_cell
 from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 from logctl.local.node_engines import ENGINE_NAMES
 
 _FEW: Final = 6
@@ -72,8 +73,8 @@ def _throttles_removed(name: str, seen: Mapping[str, Any]) -> str:
         return removed
     brokers = f"broker{'s' if len(rates) > 1 else ''} {', '.join(sorted(rates, key=int))}"
     return (
-        f"{removed}, but another throttle stays on {brokers} (lowest rate: {rate_text(min(rates.values()))}); "
-        "if no other move needs it, `logctl reassign throttle clear --all` removes it"
+        f"{removed}, but another throttle stays on {brokers} (lowest rate: {rate_text(min(rates.values()))}); if no "
+        f"other move needs it, {Command('reassign throttle clear --all')} removes it"
     )
 
 

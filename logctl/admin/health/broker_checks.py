@@ -21,6 +21,7 @@ from logctl.admin.nodes.cluster_view import ClusterView, unanswered
 from logctl.admin.topics.disk_room import has_ample_room
 from logctl.admin.transactions.blocking import BlockingTransaction
 from logctl.client.admin.log_dirs import BrokerLogDir
+from logctl.common.advice import Command
 
 _USUAL_TRANSACTION_MS: Final = 60_000
 
@@ -31,7 +32,7 @@ def missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
     for broker in sorted((holding.keys() | view.fenced) - view.brokers.keys()):
         state = "the broker is fenced" if broker in view.fenced else "the broker is offline"
         holds = f", and holds {counted(holding[broker], 'replica')}" if broker in holding else ""
-        hint = f"start the broker, or remove it permanently with `logctl node decommission {broker} --drain`"
+        hint = f"start the broker, or remove it permanently with {Command(t'node decommission {broker} --drain')}"
         if broker in view.storage_faults.running_fenced:
             state, hint = "the broker runs, but is fenced", "read the broker's log for the reason"
         if stall := view.storage_faults.stall_of(broker):
@@ -126,10 +127,10 @@ def stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthF
         subject = f"partition {topic}-{number}"
         if gone:
             sentence = f"the reassignment cannot finish: it needs the offline or unknown {_brokers(gone)}"
-            hint = f"start the reassignment's offline brokers, or run `logctl reassign cancel {topic}:{number}`"
+            hint = f"start the reassignment's offline brokers, or run {Command(t'reassign cancel {topic}:{number}')}"
             yield finding_of(FindingSeverity.WARNING, subject, sentence, hint)
         elif obstacle := obstacles.get((topic, number)):
-            hint = f"repair that fault, or run `logctl reassign cancel {topic}:{number}`"
+            hint = f"repair that fault, or run {Command(t'reassign cancel {topic}:{number}')}"
             yield finding_of(FindingSeverity.WARNING, subject, f"the reassignment cannot finish: {obstacle}", hint)
         elif reason := starved.get((topic, number)):
             yield finding_of(FindingSeverity.WARNING, subject, reason, _what_holds_back(view.throttles, topic))
@@ -144,7 +145,7 @@ def _what_holds_back(throttles: Throttles, topic: str) -> str:
     slowest = throttles.slowest if topic in throttles.topics else None
     if slowest is None:
         return "the reassignment is not throttled: check that the brokers reach each other and have free disk space"
-    change = "run `logctl reassign throttle set RATE` to raise the throttle"
+    change = f"run {Command('reassign throttle set RATE')} to raise the throttle"
     return f"the reassignment is throttled to {slowest} bytes/s, which must exceed the produce rate; {change}"
 
 
@@ -155,7 +156,7 @@ def forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterator
         return
     # A rate without throttled replicas has no effect, nor have these without a rate.
     severity = FindingSeverity.WARNING if topics and (brokers or every_broker) else FindingSeverity.INFO
-    hint = "run `logctl reassign throttle clear --all` to remove all replication throttles"
+    hint = f"run {Command('reassign throttle clear --all')} to remove all replication throttles"
     if topics:
         named = f"{counted(len(topics), 'topic')}: {first_ten([*topics])}"
         sentence = f"no reassignment is running, but there are throttled replicas in {named}"
@@ -170,7 +171,7 @@ def forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterator
 
 def uncompacted_logs(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     for name, reason in sorted(view.uncompacted.items()):
-        hint = "fix the compaction error, then run `logctl compact trigger`; the log grows until it is compacted"
+        hint = f"fix the compaction error, then run {Command('compact trigger')}; the log grows until it is compacted"
         yield finding_of(
             FindingSeverity.WARNING, f"partition {name}", f"the partition cannot be compacted: {reason}", hint
         )
@@ -188,8 +189,8 @@ def expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterat
     for broker, days in sorted(view.certificate_days.items()):
         left = counted(int(days), "day") if days >= 2 else counted(max(0, int(days * 24)), "hour")
         hint = (
-            "renew the TLS certificate; if logctl issued it, run `logctl node renew-certificates` for nodes on other "
-            "machines, or `logctl tls init --replace --dir DIR`, where DIR is the folder of the certificates"
+            f"renew the TLS certificate; if logctl issued it, run {Command('node renew-certificates')} for nodes on "
+            "other machines, or `logctl tls init --replace --dir DIR`, where DIR is the folder of the certificates"
         )
         severity = FindingSeverity.WARNING if days < 7 else FindingSeverity.INFO
         severity = FindingSeverity.CRITICAL if days < 1 else severity

@@ -20,11 +20,7 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import with_noun
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.builds import nodes_by_build
-
-_REMEDY = (
-    "run `logctl node upgrade --rolling --executable FILE` for installed machines, or `logctl node restart --rolling` "
-    "for nodes on this machine"
-)
+from logctl.common.advice import Command
 
 
 def mixed_builds(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -36,15 +32,22 @@ def mixed_builds(view: ClusterView, limits: HealthThresholds) -> Iterator[Health
         listed = "; ".join(f"{build} on {_nodes(ids)}" for build, ids in builds.items())
         sentence, elapsed = f"nodes run {len(builds)} builds of logctl: {listed}", duration_text(min(times_ms))
         if min(times_ms) < limits.mixed_builds_ms:
-            hint = f"a rolling upgrade may be in progress: a node started {elapsed} ago; to finish it, {_REMEDY}"
+            hint = f"a rolling upgrade may be in progress: a node started {elapsed} ago; to finish it, {_remedy()}"
             yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, hint)
         else:
-            hint = f"no node has started for {elapsed}; to bring all nodes to one build, {_REMEDY}"
+            hint = f"no node has started for {elapsed}; to bring all nodes to one build, {_remedy()}"
             yield finding_of(FindingSeverity.WARNING, CLUSTER, sentence, hint)
     for node_id in view.controllers_without_build:
         sentence = "the controller reports no build, so it runs logctl 0.1.0 or Apache Kafka"
-        yield finding_of(FindingSeverity.INFO, f"node {node_id}", sentence, f"to upgrade logctl, {_REMEDY}")
+        yield finding_of(FindingSeverity.INFO, f"node {node_id}", sentence, f"to upgrade logctl, {_remedy()}")
 
 
 def _nodes(ids: Sequence[int]) -> str:
     return with_noun("node", ids, 10)
+
+
+def _remedy() -> str:
+    return (
+        f"run {Command('node upgrade --rolling --executable FILE')} for installed machines, or "
+        f"{Command('node restart --rolling')} for nodes on this machine"
+    )

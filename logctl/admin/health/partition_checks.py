@@ -18,6 +18,7 @@ from logctl.admin.health.findings import (
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
+from logctl.common.advice import Command
 
 _SET_ASIDE: Final = "a log that was damaged, or that the cluster no longer assigns to this broker"
 _ORPHANED: Final = "records of partitions that the metadata of a recovered quorum does not assign to this broker"
@@ -25,7 +26,7 @@ _UNCONFIRMED: Final = "records that the leader lacks (unacknowledged, unless ano
 
 
 def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
-    hint = "start the brokers of the offline partitions; run `logctl partition list --offline` to find them"
+    hint = f"start the brokers of the offline partitions; run {Command('partition list --offline')} to find them"
     yield from _by_topic(view, lambda _, one: one.leader is None, FindingSeverity.CRITICAL, "without a leader", hint)
 
 
@@ -33,7 +34,7 @@ def closed_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
     for topic in view.closed_topics:
         if refusals := "; ".join(topic.refusals()):
             finishing = "" if topic.returned else f"finish the {topic.purpose}, or "
-            hint = f"{finishing}reopen the topic: `logctl cluster health` shows the commands"
+            hint = f"{finishing}reopen the topic: {Command('cluster health')} shows the commands"
             yield finding_of(FindingSeverity.CRITICAL, f"topic {topic.name}", refusals, hint)
 
 
@@ -62,7 +63,7 @@ def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
 
 
 def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
-    hint = "run `logctl partition list --under-replicated` to find the lagging brokers"
+    hint = f"run {Command('partition list --under-replicated')} to find the lagging brokers"
     yield from _by_topic(
         view,
         lambda name, one: bool(missing(one, _adding(view, name, one))),
@@ -133,7 +134,7 @@ def preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[He
                 f"the broker leads {sum(leads)} of {counted(len(leads), 'partition')} for which it is the "
                 "preferred leader and in sync"
             )
-            hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
+            hint = f"run {Command('partition elect --preferred --all')} to elect the preferred leaders"
             if view.storage_faults.has_weak_disk:
                 hint = "leave the leaders where they are while a broker's disk is slow or stalls"
             yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
@@ -150,7 +151,7 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
             count = counted(len(view.topics[name].partitions), "partition")
             goal = f"the {factor} configured" if wanted == factor else f"the cluster's {counted(brokers, 'broker')}"
             sentence = f"{len(found)} of {count} with fewer replicas than {goal}: {first_ten(found)}"
-            command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
+            command = f"run {Command(t'topic alter {name} --replication-factor {wanted}')} to add the missing replicas"
             hint = command if len(view.brokers) >= wanted else f"start the missing brokers; then {command}"
             yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(found))
 
@@ -177,7 +178,7 @@ def single_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
     for name, wanted in wanted_factors(view).items():
         if name not in view.factors:
             sentence = f"one replica, although the cluster's default is {view.default_factor}"
-            hint = f"run `logctl topic alter {name} --replication-factor {wanted}` to add replicas"
+            hint = f"run {Command(t'topic alter {name} --replication-factor {wanted}')} to add replicas"
             yield finding_of(FindingSeverity.INFO, f"topic {name}", sentence, hint)
 
 
@@ -191,7 +192,7 @@ def unequal_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[He
         if numbers := _with_fewer_replicas(topic, most := topic.most_replicas):
             share = f"{len(numbers)} of {counted(len(topic.partitions), 'partition')}"
             sentence = f"{share} with fewer than {most} replicas: {first_ten(numbers)}"
-            hint = f"run `logctl topic alter {name} --replication-factor {most}` to add the missing replicas"
+            hint = f"run {Command(t'topic alter {name} --replication-factor {most}')} to add the missing replicas"
             is_at_risk = not view.moves and _with_fewer_replicas(topic, 2)
             severity = FindingSeverity.WARNING if is_at_risk else FindingSeverity.INFO
             yield finding_of(severity, f"topic {name}", sentence, hint, len(numbers))
@@ -202,7 +203,7 @@ def _with_fewer_replicas(topic: Topic, count: int) -> list[int]:
 
 
 def rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
-    hint = "run `logctl reassign execute --repair-racks`, so that a rack failure affects fewer replicas"
+    hint = f"run {Command('reassign execute --repair-racks')}, so that a rack failure affects fewer replicas"
     for name, numbers in crowded_partitions(view):
         sentence = f"{counted(len(numbers), 'partition')} in fewer racks than possible: {first_ten(numbers)}"
         yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(numbers))

@@ -19,6 +19,7 @@ from logctl.admin.nodes.voters import rack_warnings
 from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.connection.link import NotOffered
 from logctl.client.routing import NeedsKRaft
+from logctl.common.advice import Command
 
 
 def active_controller(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -99,7 +100,9 @@ def quorum_voters(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
         sentence = f"{count} voters in the metadata quorum: {may_fail}"
         yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, _more_voters(view, quorum))
     for sentence in rack_warnings([voter.node_id for voter in quorum.voters], view.brokers):
-        hint = "give a controller in another rack a vote with `logctl cluster quorum-add`, then run `quorum-remove`"
+        hint = (
+            f"give a controller in another rack a vote with {Command('cluster quorum-add')}, then run `quorum-remove`"
+        )
         yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, hint)
 
 
@@ -114,11 +117,15 @@ def _is_newer(observer: QuorumReplica, voter: QuorumReplica) -> bool:
 
 
 def _replace_vote(quorum: Quorum, node_id: int) -> str:
-    at = quorum.addresses.get(node_id, "CONTROLLER://HOST:PORT").split(", ")[0]
+    at = quorum.addresses.get(node_id, "CONTROLLER://HOST:PORT")
     return (
         "a node run by logctl updates its directory id in the quorum once it has caught up; for other nodes, run "
-        f"`logctl cluster quorum-remove {node_id}`, then `logctl cluster quorum-add {node_id} --listener {at}`"
+        f"{Command(t'cluster quorum-remove {node_id}')}, then {_adding(node_id, at)}"
     )
+
+
+def _adding(node_id: int, listeners: str) -> Command:
+    return Command(t"cluster quorum-add {node_id} --listener {listeners.split(', ')[0]}")
 
 
 def _more_voters(view: ClusterView, quorum: Quorum) -> str:
@@ -126,10 +133,10 @@ def _more_voters(view: ClusterView, quorum: Quorum) -> str:
     for one in quorum.observers:
         at = quorum.addresses.get(one.node_id)
         if at and one.node_id not in voters and one.node_id in view.brokers:
-            return f"run `logctl cluster quorum-add {one.node_id} --listener {at.split(', ')[0]}` to add a voter"
+            return f"run {_adding(one.node_id, at)} to add a voter"
     return (
-        "start another controller and add it as a voter: use `logctl node join --voter`, or give a machine of the "
-        "inventory the role controller and run `logctl node install`"
+        f"start another controller and add it as a voter: use {Command('node join --voter')}, or give a machine of "
+        f"the inventory the role controller and run {Command('node install')}"
     )
 
 

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 
+from logctl.common.advice import Command
 from logctl.common.errors import Declined
 from logctl.common.system.files import open_descriptor
 from logctl.common.system.locks import try_lock
@@ -22,7 +23,7 @@ from logctl.common.system.private_folders import make_private_folder
 def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractContextManager[None]:
     """Lock the cluster for one playbook run. `folder` is the journal's folder. Raises Declined, naming the owner, while
     another run holds the lock."""
-    hint = "wait for the running playbook to finish; `logctl playbook history` lists this machine's playbook runs"
+    hint = f"wait for the running playbook to finish; {Command('playbook history')} lists this machine's playbook runs"
     return _locked("cluster", cluster_id, folder, owner, "a playbook is running on this cluster already", hint)
 
 

@@ -15,6 +15,7 @@ from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import plugins
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, UsageError
 
 if TYPE_CHECKING:
@@ -183,8 +184,8 @@ class JournalledPlan:
         if self.undone_by is not None and self.undone_whole:
             raise Declined(
                 f"plan {self.plan_id} cannot be {verb}: it was undone by plan {self.undone_by}",
-                f"to try to reapply plan {self.plan_id}, undo the plan that reverted it: "
-                f"run `logctl audit undo {self.undone_by}`",
+                f"to try to reapply plan {self.plan_id}, undo the plan that reverted it: run "
+                f"{Command(t'audit undo {self.undone_by}')}",
             )
 
     # -- one entry after the other -----------------------------------------------------------------------------------
@@ -307,18 +308,20 @@ class History(NamedTuple):
         interrupted = [record for record in (*moving[-1:], *rolling[-1:]) if record.state == INTERRUPTED]
         return max(interrupted, key=self.records.index, default=newest)
 
-    def to_undo(self, wanted: str, command: str = "logctl audit undo") -> JournalledPlan:
+    def to_undo(self, wanted: str, command: str = "audit undo") -> JournalledPlan:
         """Find the plan to undo, as `find` does. Raises Declined if 'last' is itself an undo, because undoing that
         would apply the change again. `command`: the words that take an id, for the hint."""
         record = self.candidates(wanted, for_undo=True).find(wanted)
         if wanted != "last" or not self._is_undo(record):
             return record
-        unfinished = f"finish the undo with `logctl audit resume {record.plan_id}`; " if record.state != DONE else ""
+        unfinished = (
+            f"finish the undo with {Command(t'audit resume {record.plan_id}')}; " if record.state != DONE else ""
+        )
         raise Declined(
             f"the last change, plan {record.plan_id}, is itself an undo ({record.title}); "
             "undoing it would apply the original change again",
-            f"{unfinished}to apply the change again, run `{command} {record.plan_id}`; "
-            "to undo an earlier change, give its id from `logctl audit list`",
+            f"{unfinished}to apply the change again, run {Command(t'{command.split()} {record.plan_id}')}; to undo "
+            f"an earlier change, give its id from {Command('audit list')}",
         )
 
     def _is_undo(self, record: JournalledPlan) -> bool:
@@ -342,7 +345,7 @@ class History(NamedTuple):
         if matches:
             ids = ", ".join(record.plan_id for record in matches[:5])
             raise UsageError(f"{wanted!r} matches several plan ids: {ids}", "give more characters of the plan id")
-        hint = "run `logctl audit list` for the ids; another operator's change needs its id, and -b or -C"
+        hint = f"run {Command('audit list')} for the ids; another operator's change needs its id, and -b or -C"
         raise UsageError(f"the audit journal has no plan {wanted!r}", hint)
 
 

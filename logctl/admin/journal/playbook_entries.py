@@ -85,7 +85,7 @@ def admitted_run_entry(entry: Mapping[str, Any]) -> dict[str, Any] | None:
     failure = "the error is in the journal of the machine that ran the playbook"
     withheld: dict[str, dict[str, Any]] = {
         "playbook": {"text": "", "source": "", "context": None, "bootstrap": "", "command_config": None},
-        "playbook-unplanned": {"sentences": ["see `logctl audit list`"]},
+        "playbook-unplanned": {"sentences": ["see `audit list`"]},
         "playbook-step": {"title": entry.get("kind")},
         "playbook-ended": {"error": failure if entry.get("outcome") == "failed" else ""},
     }

@@ -26,6 +26,7 @@ from logctl.admin.journal.team_topics import HISTORY, LEASE_PREFIX, LEASE_S, OPE
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, NotFound
 from logctl.common.system.private_folders import make_private_folder
 
@@ -136,8 +137,8 @@ class PublishingJournal(Journal):
         except LogctlError as error:
             if not (self._next_attempt.timeout_s or isinstance(error, NotFound)):  # sharing may have been turned off
                 self._cluster.warn_operator(
-                    f"the shared journal cannot be written ({error.message}); the change is in this machine's journal, "
-                    "and its next change or `logctl audit list` publishes the entries"
+                    f"the shared journal cannot be written ({error.message}); the change is in this machine's "
+                    f"journal, and its next change or {Command('audit list')} publishes the entries"
                 )
             self._next_attempt = Deadline(_RETRY_S)
             return

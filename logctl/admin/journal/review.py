@@ -24,6 +24,7 @@ from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shared_actions import can_take_over
 from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import declarations
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed
 
 _SUBJECTS: Final = ("topic", "move", "client")
@@ -140,5 +141,5 @@ def _refuse_overwrites(record: JournalledPlan, parts: Sequence[Plan]) -> None:
 def _inconsistent(record: JournalledPlan, reason: str) -> Declined:
     return Declined(
         f"plan {record.plan_id} of the shared journal cannot be taken over: {reason}",
-        f"the plan may be forged: read it with `logctl audit show {record.plan_id}`",
+        f"the plan may be forged: read it with {Command(t'audit show {record.plan_id}')}",
     )

@@ -6,6 +6,7 @@ from contextlib import suppress
 
 from logctl.admin.journal.team_topics import DECLARATIONS, JOURNAL_TOPIC, SHARING_MARK, STATE_TOPIC, team_topics
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 
@@ -30,5 +31,5 @@ def warn_of_missing_mark(cluster: Cluster) -> None:
             if not table_of(cluster, DECLARATIONS).has_copies:
                 cluster.warn_operator(
                     "the cluster has the topics of a shared journal, but sharing is off, so only this machine's "
-                    "journal is used; run `logctl audit share` or `logctl audit unshare`"
+                    f"journal is used; run {Command('audit share')} or {Command('audit unshare')}"
                 )

@@ -45,6 +45,7 @@ from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.unrecorded import unrecorded_settings
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.plugins import hooks
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, PartialFailure, StalePlan, UsageError
 
 
@@ -185,7 +186,7 @@ class UndoPlan(NamedTuple):
             )
         unrecorded = tuple(unrecorded_settings(plan, self.record.verified, snapshot, if_unread=not steps))
         if unrecorded and not steps:
-            hint = "set the earlier value with `logctl config set`"
+            hint = f"set the earlier value with {Command('config set')}"
             raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(unrecorded)}", hint)
         changes = [
             _without_fields(change, fixed[change.resource]) if change.resource in fixed else change
@@ -242,7 +243,7 @@ class UndoPlan(NamedTuple):
         try:
             states = standings(there, snapshot, applied=touched - due)
         except StalePlan as error:
-            hint = "undo the later change first (see `logctl audit list`), or make the wanted change directly"
+            hint = f"undo the later change first (see {Command('audit list')}), or make the wanted change directly"
             saved_hint = self._saved_hint(plan.steps[number] for number in sent if _saves(plan.steps[number]))
             raise StalePlan(error.message, saved_hint or hint) from error
         self._refuse_made_again(there, snapshot)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Final, TypedDict, cast
 from logctl.admin.listings.columns import duration, plain
 from logctl.admin.listings.declarations import SCOPE_COLUMNS, DeclarationAuthor, DeclarationScope
 from logctl.admin.listings.listing import Listing, OfCluster
+from logctl.common.advice import Command
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import NotFound, UsageError
 
@@ -47,7 +48,7 @@ def set_delay(session: Session, group: str, delay: str, reason: str) -> ListedDe
 
     delay_ms = round(parse_duration_s(delay) * 1000)
     if not 1000 <= delay_ms <= _LONGEST_DAYS * 86_400_000:
-        hint = f"give a duration from 1s to {_LONGEST_DAYS}d; `logctl group delay unset` removes a delay"
+        hint = f"give a duration from 1s to {_LONGEST_DAYS}d; {Command('group delay unset')} removes a delay"
         raise UsageError(f"an allowed delay cannot be {delay}", hint)
     if group not in (groups := group_names(session.cluster, session.deadline)):
         if not group or is_pattern(group):
@@ -65,7 +66,7 @@ def unset_delay(session: Session, group: str) -> None:
     delays = DELAYS.read(identified_cluster(session))
     DELAYS.remove(session.cluster, [group])  # fails if the shared delays are unknown
     if group not in delays:
-        raise NotFound(f"group {group} has no allowed delay", "`logctl group delay list` lists the delays")
+        raise NotFound(f"group {group} has no allowed delay", f"{Command('group delay list')} lists the delays")
 
 
 def list_delays(session: Session, patterns: Sequence[str]) -> list[ListedDelay]:

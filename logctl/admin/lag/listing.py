@@ -35,6 +35,7 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_count_text, time_text
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
@@ -290,7 +291,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
     reason, remedy = _reason(verdict, lag.partitions), _remedy(lag, next(of_worst, None), verdict)
     if judged.quota:
         reason += f"; the group is held back by the quota {judged.quota}"
-        remedy = "raise the quota, or give the consumers a client id of their own: `logctl quota list`"
+        remedy = f"raise the quota, or give the consumers a client id of their own: {Command('quota list')}"
     return {
         "name": lag.group.name,
         "type": lag.group.kind,

@@ -26,6 +26,7 @@ from logctl.client.admin.cluster import denied_topics
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.collector import collector_paused
 from logctl.common.errors import LogctlError
 
@@ -103,7 +104,7 @@ def _headline(group: Mapping[str, Any]) -> str:
     lines = [", ".join(clauses)] if clauses else []
     if "diagnosis" in group and not (group["diagnosis"] == "not-ready" and group["statuses"]):
         is_undecided = group["diagnosis"] is None and group["total_lag"]
-        lines.append(verdict_text(group) + ("; `logctl group lag` takes more samples" if is_undecided else ""))
+        lines.append(verdict_text(group) + (f"; {Command('group lag')} takes more samples" if is_undecided else ""))
     return group_headline(group) + "".join(f"{neutral(line)}\n" for line in lines)
 
 
@@ -121,7 +122,7 @@ def _read_lags(
     except LogctlError as error:
         return {}, [f"warning: the lag could not be read: {error.message}"]
     new = [error for name, error in failures.items() if name not in view.errors and not isinstance(error, UnknownGroup)]
-    more = f" (and {counted(len(new) - 1, 'more error')}, which `logctl group lag` lists)" if new[1:] else ""
+    more = f" (and {counted(len(new) - 1, 'more error')}, which {Command('group lag')} lists)" if new[1:] else ""
     warnings = [f"warning: the lag is partly unknown: {new[0].message}{more}"] if new else []
     if hides_topics:
         warnings.append(HIDDEN_TOPICS_NOTE)

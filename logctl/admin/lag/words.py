@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import lru_cache
 from typing import Any, Final, Literal
 
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 
 Word = Literal[
     "ok", "unsubscribed", "behind", "falling-behind", "redelivering", "blocked", "out-of-range", "expired", "rewinding",
@@ -30,26 +29,6 @@ _LEVELS: Final[Mapping[str | None, Level | None]] = {
 
 MORE_CONSUMERS: Final = "add consumers, up to the number of partitions, or raise their quota"
 FASTER_CONSUMERS: Final = "speed up the consumers, or add partitions: each partition has a consumer of its own"
-_REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
-    "unsubscribed": ("start the topic's consumer, or drop its offsets", "group delete-offsets GROUP --topic TOPIC"),
-    "behind": (MORE_CONSUMERS, ""),
-    "falling-behind": (MORE_CONSUMERS, ""),
-    "blocked": ("let the producer end its transaction, or abort the transaction", "txn list"),
-    "out-of-range": (
-        "stop the consumers, and reset the group. To skip nothing, and repeat any records from before the loss",
-        "group reset GROUP --topic PARTITION --to-earliest",
-    ),
-    "expired": ("extend the retention, and resume at the start", "group reset GROUP --topic PARTITION --to-earliest"),
-    "rewinding": ("find who reset the group", "audit list"),
-    "stalled": ("check the consumer's log, and the next record", "group peek GROUP --topic PARTITION"),
-    "stopped": ("start the group's consumers", ""),
-}  # fmt: skip
-_SECOND_CHOICES: Final[Mapping[str | None, tuple[str, str]]] = {
-    "out-of-range": (
-        "to repeat nothing, and skip all records written since the loss",
-        "group reset GROUP --topic PARTITION --to-latest",
-    ),
-}
 STALL_ADVICE: Final[Mapping[str | None, str]] = {
     "never-committed": "check the consumer's log for an error at its first record; a new sink or retry consumer looks "
     "the same until its first commit",
@@ -64,14 +43,6 @@ MORE_MEMBERS: Final = "add members, also beyond the number of partitions, or rai
 FEWER_REDELIVERIES: Final = (
     "check why the members release records; if jobs outlast their locks, raise share.record.lock.duration.ms"
 )
-_SHARE_REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
-    **_REMEDIES,
-    "behind": (MORE_MEMBERS, ""),
-    "falling-behind": (MORE_MEMBERS, ""),
-    "redelivering": (FEWER_REDELIVERIES, ""),
-    "expired": ("extend the retention; the group resumes at the first offset by itself", ""),
-    "window-full": ("check why the record is not acknowledged", "group peek GROUP --topic PARTITION"),
-}
 
 
 def level_of(word: Word | None) -> Level | None:
@@ -90,21 +61,37 @@ def state_of(item: Mapping[str, Any]) -> str | None:
     return item.get("progress") or word if word in ("ok", None) else word
 
 
-@lru_cache(maxsize=8192)
 def remedy_of(word: Word | None, group: str, topic: str, partition: int, is_shared: bool = False) -> str | None:
     """Return what to do about a partition with this verdict, with the command if there is one."""
-    advice, command = (_SHARE_REMEDIES if is_shared else _REMEDIES).get(word, (None, ""))
-    if not command:
-        return advice
-    choices = [(advice, command)]
-    if word in _SECOND_CHOICES:
-        choices.append(_SECOND_CHOICES[word])
-    return "; ".join(f"{text}: `{_command_line(words, group, topic, partition)}`" for text, words in choices)
 
+    def command(verb: str, *options: str) -> Command:
+        words = [*options, "--", group] if group.startswith("-") else [group, *options]
+        return Command(t"group {verb} {words}")
 
-def _command_line(command: str, group: str, topic: str, partition: int) -> str:
-    names = {"GROUP": group, "TOPIC": topic, "PARTITION": f"{topic}:{partition}"}
-    words = command.split()
-    if "GROUP" in words and group.startswith("-"):
-        words = [*(part for part in words if part != "GROUP"), "--", "GROUP"]
-    return shell_words.join(["logctl", *(names.get(part, part) for part in words)])
+    place = ("--topic", f"{topic}:{partition}")
+    match word:
+        case "unsubscribed":
+            return f"start the topic's consumer, or drop its offsets: {command('delete-offsets', '--topic', topic)}"
+        case "behind" | "falling-behind":
+            return MORE_MEMBERS if is_shared else MORE_CONSUMERS
+        case "redelivering" if is_shared:
+            return FEWER_REDELIVERIES
+        case "blocked":
+            return f"let the producer end its transaction, or abort the transaction: {Command('txn list')}"
+        case "out-of-range":
+            return (
+                "stop the consumers, and reset the group. To skip nothing, and repeat any records from before the "
+                f"loss: {command('reset', *place, '--to-earliest')}; to repeat nothing, and skip all records written "
+                f"since the loss: {command('reset', *place, '--to-latest')}"
+            )
+        case "expired" if is_shared:
+            return "extend the retention; the group resumes at the first offset by itself"
+        case "expired":
+            return f"extend the retention, and resume at the start: {command('reset', *place, '--to-earliest')}"
+        case "rewinding":
+            return f"find who reset the group: {Command('audit list')}"
+        case "stalled":
+            return f"check the consumer's log, and the next record: {command('peek', *place)}"
+        case "window-full" if is_shared:
+            return f"check why the record is not acknowledged: {command('peek', *place)}"
+    return "start the group's consumers" if word == "stopped" else None

@@ -128,7 +128,7 @@ def find_reassignment(
     meant = (record for record in records if source != "last" or not record.is_foreign)
     history = History(tuple(filter(targets_of, meant)), 0)
     try:
-        record = history.to_undo(source, "logctl reassign rollback") if for_rollback else history.find(source)
+        record = history.to_undo(source, "reassign rollback") if for_rollback else history.find(source)
     except UsageError:
         hint = "run `logctl reassign list` to list the reassignment ids"
         raise UsageError(

@@ -46,6 +46,7 @@ from logctl.admin.playbooks.planning import (
 )
 from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, PlaybookRecord
 from logctl.admin.remote.events import RemoteOutput
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 _BOXES: Final = {OVER: "x", NOTHING: "x", SKIPPED: "-", REFUSED: "!"}
@@ -103,7 +104,7 @@ def plan_text(
     if verbose:
         text += history_text(whole.changes, draw)
     elif len(steps) > _SHOWN and not is_full:
-        text += f"  playbook steps not shown: {len(steps) - _SHOWN}; `logctl playbook plan` shows all steps\n"
+        text += f"  playbook steps not shown: {len(steps) - _SHOWN}; {Command('playbook plan')} shows all steps\n"
     return text
 
 
@@ -129,8 +130,8 @@ class RunAccount:
             error.hint = "; ".join(filter(None, [error.hint, self._way_on()]))
 
     def _way_on(self) -> str:
-        goes_on = f"continue the playbook run with `logctl playbook resume {self.run_id}`"
-        return f"{goes_on}, or undo the completed steps with `logctl playbook rollback {self.run_id}`"
+        goes_on = f"continue the playbook run with {Command(t'playbook resume {self.run_id}')}"
+        return f"{goes_on}, or undo the completed steps with {Command(t'playbook rollback {self.run_id}')}"
 
     def add(self, event: PlaybookEvent) -> None:
         if isinstance(event, PlaybookBegun):

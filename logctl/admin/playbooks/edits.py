@@ -12,6 +12,7 @@ from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.runs import PlaybookRecord
 from logctl.admin.playbooks.variables import keyed_items
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_document_text
 
@@ -43,7 +44,8 @@ def reloaded_playbook(record: PlaybookRecord) -> Playbook:
         raise UsageError(
             f"playbook run {record.run_id} cannot continue with {record.path}: step {key} has already started, and "
             "the file has another step at that place",
-            f"restore step {key}, or undo the run with `logctl playbook rollback {record.run_id}` and start a new run",
+            f"restore step {key}, or undo the run with {Command(t'playbook rollback {record.run_id}')} and start a "
+            "new run",
         )
     return playbook
 

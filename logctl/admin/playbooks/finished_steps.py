@@ -26,6 +26,7 @@ from logctl.admin.playbooks.runs import BEGUN, SKIPPED, PlaybookRecord
 from logctl.admin.playbooks.variables import PlaybookVariables
 from logctl.admin.playbooks.waits import with_time
 from logctl.admin.runner import resolved
+from logctl.common.advice import Command
 from logctl.common.errors import (
     AccessDenied,
     DeadlineExceeded,
@@ -137,8 +138,8 @@ def drift_refusal(run_id: str, drift: list[Drift]) -> StalePlan:
     """Return the error that stops a run with drift."""
     return StalePlan(
         f"the cluster has changed since playbook run {run_id} stopped or paused: {join_names(drift)}",
-        f"`logctl playbook resume {run_id} --on-drift revert` repeats such steps, and `--on-drift keep` continues "
-        "without them",
+        f"{Command(t'playbook resume {run_id} --on-drift revert')} repeats such steps, and `--on-drift keep` "
+        "continues without them",
     )
 
 

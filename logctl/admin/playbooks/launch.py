@@ -18,6 +18,7 @@ from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.runs import PlaybookRecord, refusal_to_continue
 from logctl.admin.playbooks.shared_runs import foreign_parameters, repeated_run
 from logctl.admin.playbooks.takeover import reviewed_run
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed, UsageError
 
 
@@ -86,7 +87,7 @@ def refuse_begun_rollback(record: PlaybookRecord) -> None:
     if record.is_rollback:
         raise Declined(
             f"playbook run {record.run_id} cannot be resumed: its rollback has started",
-            f"finish the rollback with `logctl playbook rollback {record.run_id}`",
+            f"finish the rollback with {Command(t'playbook rollback {record.run_id}')}",
         )
 
 

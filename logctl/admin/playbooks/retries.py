@@ -59,7 +59,7 @@ def _objection(kind: StepKind) -> tuple[str, str] | None:
     name = f"{kind.noun} {kind.verb}" if isinstance(kind, ChangeStep) else f"service: {kind.arguments.get('action')}"
     if restarts_nodes(kind) or name == "service: restart":
         message = f"`{name}` cannot have retries: another attempt could stop a node that is still recovering"
-        return message, "remove the step's `retries`; after a failure, check the node and run `logctl playbook resume`"
+        return message, "remove the step's `retries`; after a failure, check the node and resume the run"
     if name == "token create":
         return "`token create` cannot have retries: each attempt could create another token", "remove `retries`"
     return None

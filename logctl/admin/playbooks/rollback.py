@@ -32,6 +32,7 @@ from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, TAKEN_BACK, PlaybookRecord, PlaybookStepRecord
 from logctl.admin.playbooks.takeover import reviewed_run
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed
 
 NO_UNDO: Final = "the playbook defines no undo for this step"
@@ -71,7 +72,8 @@ def steps_to_take_back(
 
 def _from_journal(done: PlaybookStepRecord, run_id: str) -> StepToTakeBack:
     reasons = {
-        OWN_UNDO: f"the step's `undo` steps need the playbook: run `logctl playbook rollback {run_id} --playbook FILE`",
+        OWN_UNDO: "the step's `undo` steps need the playbook: "
+        f"run {Command(t'playbook rollback {run_id} --playbook FILE')}",
         WITHOUT_UNDO: NO_UNDO,
     }
     step = PlaybookStep(done.title, ChangeStep("", "", {}), undo=() if done.undo == WITHOUT_UNDO else None)

@@ -98,6 +98,7 @@ from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.playbooks.waits import pass_gate, pause, wait_for_condition, with_time
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change
+from logctl.common.advice import Command
 from logctl.common.errors import (
     Cancelled,
     Declined,
@@ -441,7 +442,7 @@ class PlaybookRun:
             raise StalePlan(
                 f"the cluster has changed: the risk of playbook step {step_label(key)} is now "
                 f"{plan.risk.name.lower()}, higher than the plan showed, so the step was not started",
-                "run `logctl playbook resume` to review and confirm the remaining steps",
+                f"run {Command('playbook resume')} to review and confirm the remaining steps",
             )
 
     def _confirm_unplanned(self, command: ChangeStep, run: ChangeRun, key: str) -> Events:

@@ -22,6 +22,7 @@ from logctl.admin.playbooks.events import Events, PlaybookSees
 from logctl.admin.playbooks.model import ChangeStep, LoopStep, PlaybookStep, RemoteStep
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.client.deadline import Backoff
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, Declined, LogctlError
 from logctl.wire import errors
 
@@ -30,10 +31,6 @@ _GROUPS_TOPIC: Final = "__consumer_offsets"
 _LOCKING_NOUNS: Final = ("cluster", "logdir", "node", "partition", "reassign")
 _TIMEOUT_S: Final = 20.0
 _NOT_EXCLUDED: Final = "the playbook runs without the lock against concurrent playbook runs by other operators"
-_NO_GROUPS: Final = (
-    f"{_NOT_EXCLUDED}, because the lock is a consumer group and {_GROUPS_TOPIC} does not exist yet; "
-    f"to create that topic, run `logctl group reset {GROUP} --topic TOPIC --to-latest` with any topic"
-)
 
 
 def needs_lock(steps: tuple[PlaybookStep, ...]) -> bool:
@@ -104,7 +101,7 @@ def held_by_group(session: Session, owner: str) -> Iterator[None]:
             found = session.cluster.refresh(session.deadline, (_GROUPS_TOPIC,)).topics
             is_absent = all(topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION for topic in found)
             if is_absent and not is_shared(session.cluster):
-                session.front_end.warn(_NO_GROUPS)
+                session.front_end.warn(_no_groups())
             else:
                 stack.enter_context(leased(session, GROUP, owner, LEASE_S, _TIMEOUT_S))
         except GroupOccupied as occupied:
@@ -118,4 +115,11 @@ def _taken(owner: str) -> Declined:
     return Declined(
         f"a playbook is running on this cluster already, started by {owner or 'another operator'}",
         f"wait for the running playbook to finish; the lock of a crashed run expires after {LEASE_S:g} seconds",
+    )
+
+
+def _no_groups() -> str:
+    return (
+        f"{_NOT_EXCLUDED}, because the lock is a consumer group and {_GROUPS_TOPIC} does not exist yet; "
+        f"to create that topic, run {Command(t'group reset {GROUP} --topic TOPIC --to-latest')} with any topic"
     )

@@ -24,6 +24,7 @@ from logctl.admin.journal.journal import Journal, entry_time, written_by
 from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.playbook_entries import parameters_digest, published_key, text_digest
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, StalePlan, UsageError
 from logctl.security.secrets import concealed
 
@@ -187,7 +188,8 @@ class PlaybookRuns(NamedTuple):
                 "give the whole id of the playbook run",
             )
         raise UsageError(
-            f"the audit journal has no playbook run {wanted!r}", "`logctl playbook history` lists the playbook runs"
+            f"the audit journal has no playbook run {wanted!r}",
+            f"{Command('playbook history')} lists the playbook runs",
         )
 
 
@@ -218,12 +220,12 @@ def refuse_outdated(cluster: Cluster, record: PlaybookRecord) -> None:
 
 def refusal_to_continue(record: PlaybookRecord, reason: str) -> Declined:
     """Return the error for a run whose reported progress cannot be used."""
-    rollback = f"undo its changes with `logctl playbook rollback {record.run_id}`"
+    rollback = f"undo its changes with {Command(t'playbook rollback {record.run_id}')}"
     if record.is_repeated:
         return Declined(
             f"the interrupted run {record.run_id} of this playbook is not continued automatically: {reason}",
-            f"review the run with `logctl playbook resume {record.run_id} --playbook FILE`, {rollback}, or add --new "
-            "to start from the cluster as it is",
+            f"review the run with {Command(t'playbook resume {record.run_id} --playbook FILE')}, {rollback}, or add "
+            "--new to start from the cluster as it is",
         )
     return Declined(
         f"playbook run {record.run_id} cannot continue on this machine: {reason}",

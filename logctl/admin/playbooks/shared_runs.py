@@ -26,6 +26,7 @@ from logctl.admin.playbooks.model import Playbook
 from logctl.admin.playbooks.reach import leaves_cluster
 from logctl.admin.playbooks.run_lock import needs_lock
 from logctl.admin.playbooks.runs import FAILED, PlaybookRecord, read_runs
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.system import shell_words
 
@@ -41,8 +42,8 @@ def playbook_to_resume(record: PlaybookRecord, name: str | None, *, reload: bool
     raise UsageError(
         f"playbook run {record.run_id} was {'begun' if record.is_foreign else 'continued'} on another machine, so you "
         f"must name your own copy of the playbook {record.name}",
-        f"run `logctl playbook resume {record.run_id} --playbook FILE` with the playbook's path or name, or undo the "
-        f"run's changes with `logctl playbook rollback {record.run_id}`",
+        f"run {Command(t'playbook resume {record.run_id} --playbook FILE')} with the playbook's path or name, or undo "
+        f"the run's changes with {Command(t'playbook rollback {record.run_id}')}",
     )
 
 
@@ -125,7 +126,7 @@ def repeated_run(session: Session, playbook: Playbook, values: Mapping[str, Any]
     if other.parameters_digest == wanted[2]:
         session.front_end.warn(
             f"run {other.run_id} of this playbook is unfinished, so the new run starts from that run's changes; "
-            f"`logctl playbook rollback {other.run_id}` undoes them"
+            f"{Command(t'playbook rollback {other.run_id}')} undoes them"
         )
     else:
         session.front_end.note(f"run {other.run_id} of this playbook, with other parameters, is unfinished")

@@ -23,6 +23,7 @@ from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.seen_values import seen_text
 from logctl.admin.playbooks.unreported import known_truth
+from logctl.common.advice import Command
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN, Secret
@@ -162,7 +163,7 @@ class PlaybookVariables:
         each evaluation that will use these facts."""
         names = names_in(value)
         if lost := sorted(name for name in names if secrets_missing(self.values.get(name))):
-            hint = "start a new run with `logctl playbook run`"
+            hint = f"start a new run with {Command('playbook run')}"
             raise OperationFailed(
                 f"the variable `{lost[0]}` was lost when the playbook run stopped: the output of a step with "
                 "hide_output is not saved, and other machines get no output and no free text",

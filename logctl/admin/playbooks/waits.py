@@ -21,6 +21,7 @@ from logctl.admin.playbooks.model import (
 )
 from logctl.admin.playbooks.variables import PlaybookVariables
 from logctl.client.deadline import Backoff, Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import (
     Cancelled,
     DeadlineExceeded,
@@ -101,7 +102,8 @@ def pass_gate(session: Session, step: PlaybookStep, key: str, *, waits: bool) ->
             verb = "run" if step.on_failure == ROLLBACK else "resume"
             raise Declined(
                 f"playbook step {key} was not started because a health check failed: {problems}",
-                f"run `logctl playbook {verb}` when `logctl cluster health` shows that the failed health check passes",
+                f"run {Command(t'playbook {verb}')} when {Command('cluster health')} shows that the failed health "
+                "check passes",
             )
         if (checks := ", ".join(sorted({finding.check for finding in found}))) != last_seen:
             last_seen = checks

@@ -115,7 +115,7 @@ SHARING_KIND: Final = ResourceKind(
     "sharing",
     actions=(start, stop),
     observe=_observe,
-    shown_by="context test",
+    shown_by="audit list",
     consequences=(_of_unfinished_work,),
     previews_states=False,
     names_plan=True,

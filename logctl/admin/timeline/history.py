@@ -22,7 +22,7 @@ from logctl.admin.timeline.group_log import LoggedCommit
 from logctl.admin.timeline.past_commits import Offsets
 from logctl.admin.timeline.past_ends import is_confirmed, proved_ends
 from logctl.admin.timeline.points import OffsetHistory, history_of, known
-from logctl.admin.timeline.words import EXPLANATIONS
+from logctl.admin.timeline.words import explanation
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.names import check_name, unknown_topics
@@ -144,7 +144,7 @@ def with_remarks(history: OffsetHistory, notes: list[str], failures: dict[str, L
     if failures:
         notes.append("the figures leave out the partitions that could not be read")
     if any("no-answer" in point.gaps for point in history.points):
-        sentence, remedy = EXPLANATIONS["no-answer"]
+        sentence, remedy = explanation("no-answer")
         failures["history"] = DeadlineExceeded(f"the history has gaps, because {sentence}", remedy or "")
     return history._replace(notes=notes, failures=failures)
 

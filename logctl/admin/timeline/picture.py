@@ -11,7 +11,7 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.timeline.chart import Line, Row, TimeChart
 from logctl.admin.timeline.listing import lag_text
 from logctl.admin.timeline.points import OffsetHistory
-from logctl.admin.timeline.words import EXPLANATIONS, EventKind
+from logctl.admin.timeline.words import EventKind, explanation
 
 MARKS: Final[dict[EventKind, str]] = {"rebalanced": "B", "resumed": "R", "stalled": "S", "rewound": "W", "changed": "C"}
 """In one column, a later kind hides an earlier kind."""
@@ -77,7 +77,7 @@ def remarks(history: OffsetHistory) -> Iterator[str]:
     """Yield a sentence and a hint for each reason of gaps, then the notes."""
     gaps = history.gaps
     for reason in dict.fromkeys(gap.reason for gap in gaps):
-        same, (sentence, remedy) = [gap for gap in gaps if gap.reason == reason], EXPLANATIONS[reason]
+        same, (sentence, remedy) = [gap for gap in gaps if gap.reason == reason], explanation(reason)
         first, last = _clock(history, same[0].from_ms), _clock(history, same[-1].until_ms)
         when = f"at {first}" if first == last else f"from {first} to {last}"
         yield f"{'gap' if len(same) == 1 else counted(len(same), 'gap')} {when}: {sentence}"

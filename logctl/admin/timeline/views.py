@@ -10,7 +10,7 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.timeline.listing import GROUP_HISTORY, TOPIC_HISTORY, GroupPoint, HistoryEvent, HistoryGap, TopicPoint
 from logctl.admin.timeline.picture import picture, remarks
 from logctl.admin.timeline.points import Gap, OffsetHistory, Point
-from logctl.admin.timeline.words import EXPLANATIONS
+from logctl.admin.timeline.words import explanation
 
 
 def history_view(history: OffsetHistory, cluster_id: str | None, group: str | None = None) -> View:
@@ -59,7 +59,7 @@ def _group_point(point: Point, history: OffsetHistory) -> GroupPoint:
 
 
 def _gap(gap: Gap) -> HistoryGap:
-    message, remedy = EXPLANATIONS[gap.reason]
+    message, remedy = explanation(gap.reason)
     since, until = iso_time(gap.from_ms), iso_time(gap.until_ms)
     return {"since": since, "until": until, "reason": gap.reason, "message": message, "remedy": remedy}
 

@@ -14,6 +14,7 @@ from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import VENDOR_HINT, Trait, description_of
 from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire.access_control import ANY, AccessControlEntry, AclOperation
 from logctl.wire.addresses import java_spelling, network_of
@@ -110,7 +111,7 @@ def delete_acls(
 
 def _without_result(subject: str) -> NotOffered:
     reason = "the cluster returned no result, so its authorizer may not allow changes through the Kafka protocol"
-    return NotOffered(f"{subject}: {reason}", f"check with `logctl acl list`, and {VENDOR_HINT}")
+    return NotOffered(f"{subject}: {reason}", f"check with {Command('acl list')}, and {VENDOR_HINT}")
 
 
 def _parts(acls: list[AccessControlEntry]) -> Iterator[list[AccessControlEntry]]:

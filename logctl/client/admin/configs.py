@@ -20,6 +20,7 @@ from logctl.client.names import unknown_topics
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.client.validation import may_validate
+from logctl.common.advice import Command
 from logctl.common.amounts import in_unit_of
 from logctl.common.errors import LogctlError, NotFound, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
@@ -344,7 +345,7 @@ def _refusal(entity: Entity, result: DescribeConfigsResult) -> LogctlError | Non
     if result.error_code == errors.NONE:
         return None
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION and entity.kind == "topic":
-        return NotFound(f"{entity} does not exist", "run `logctl topic list` to list the topics")
+        return NotFound(f"{entity} does not exist", f"run {Command('topic list')} to list the topics")
     if result.error_code == errors.INVALID_REQUEST and entity.kind in _KINDS_SINCE and entity.name:
         release = _KINDS_SINCE[entity.kind]
         return NotOffered(f"this cluster has no settings of {entity}; they need Apache Kafka {release} or later")
@@ -378,7 +379,7 @@ def _ask_owners[ResponseT: Message](
         if node in gathered.answers:
             answers.update(dict.fromkeys(owned, gathered.answers[node]))
         else:
-            hint = "run `logctl node list` to list the brokers"
+            hint = f"run {Command('node list')} to list the brokers"
             unknown_broker = Unreachable(f"broker {node} is not running or does not exist", hint)
             missing.update(dict.fromkeys(owned, gathered.missing.get(node, unknown_broker)))
     return Gathered(answers, missing)

@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.description import Trait, description_of
 from logctl.client.routing import Cluster, Metadata
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.offsets_topic import partition_for
@@ -137,4 +138,4 @@ def listing_failures(noun: str, topic: str, faults: CoordinatorFaults) -> dict[s
         return {}
     reasons = "; ".join(f"{fault}: {', '.join(map(str, numbers))}" for fault, numbers in faults.items())
     sentence = f"{noun} may be missing from the list, because topic {topic} has partitions {reasons}"
-    return {f"topic {topic}": OperationFailed(sentence, "run `logctl cluster health` to check the partitions")}
+    return {f"topic {topic}": OperationFailed(sentence, f"run {Command('cluster health')} to check the partitions")}

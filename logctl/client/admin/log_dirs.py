@@ -22,13 +22,13 @@ from logctl.client.description import Trait, description_of
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.reading import together
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 
 if TYPE_CHECKING:
     from logctl.wire.messages.describe_log_dirs import DescribeLogDirsResult
 
-_GONE: Final = "start the fenced broker, or remove it permanently with `logctl node decommission`"
 _BUCKET: Final = "remote://"
 
 
@@ -140,7 +140,11 @@ def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]
     except LogctlError:
         return {}
     return {
-        f"broker {node}": Unreachable(f"broker {node} is fenced (registered but not serving)", _GONE) for node in fenced
+        f"broker {node}": Unreachable(
+            f"broker {node} is fenced (registered but not serving)",
+            f"start the fenced broker, or remove it permanently with {Command(t'node decommission {node}')}",
+        )
+        for node in fenced
     }
 
 

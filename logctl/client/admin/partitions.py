@@ -12,6 +12,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.description import Trait
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, PartitionReassignment, refusal, refusal_in
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 
@@ -157,16 +158,20 @@ def _deleted(partition: TopicPartition, code: int) -> LogctlError | None:
         return None
     hint = ""
     if code == errors.KAFKA_STORAGE_ERROR:
-        hint = "a deletion needs a working disk with some free space; `logctl cluster health` shows the disk's state"
+        hint = (
+            f"a deletion needs a working disk with some free space; {Command('cluster health')} shows the disk's state"
+        )
     elif code == errors.POLICY_VIOLATION:
-        hint = "`logctl topic trim` can trim a compacted topic if you have describe-configs and alter-configs on it"
+        hint = (
+            f"{Command('topic trim')} can trim a compacted topic if you have describe-configs and alter-configs on it"
+        )
     return refusal(f"cannot delete records from partition {_text(partition)}", code, hint=hint)
 
 
 def no_leader(partition: TopicPartition) -> LogctlError:
     return OperationFailed(
         f"partition {_text(partition)} has no leader",
-        "run `logctl partition list --offline` to find the brokers to start",
+        f"run {Command('partition list --offline')} to find the brokers to start",
     )
 
 

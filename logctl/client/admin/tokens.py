@@ -32,7 +32,7 @@ _HINTS: Final = {
         "to create a delegation token for another owner, get an ACL that allows create-tokens on that user"
     ),
     errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the delegation token's owner or renewer",
-    errors.DELEGATION_TOKEN_EXPIRED: "run `logctl token create` to get a new delegation token",
+    errors.DELEGATION_TOKEN_EXPIRED: "create a new delegation token",
 }
 
 

@@ -22,6 +22,7 @@ from logctl.client.consuming.span_reader import MAX_WAIT_S, Portion, SpanReader,
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.wire import compression
 from logctl.wire.errors import WireError
 from logctl.wire.record_chunk import RecordChunk, UnpackedBatch, chunk_of
@@ -247,5 +248,5 @@ class ChunkReader(SpanReader):
 def _damaged(partition: TopicPartition, offset: int, error: WireError) -> UnreadableBatch:
     return UnreadableBatch(
         f"partition {partition[1]} of {partition[0]}, offset {offset}: the batch cannot be read: {error}",
-        f"run `logctl record verify {partition[0]}` to list the damaged batches",
+        f"run {Command(t'record verify {partition[0]}')} to list the damaged batches",
     )

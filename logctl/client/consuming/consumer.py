@@ -30,6 +30,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, is_internal, unknown_topics
 from logctl.client.positions import BEGINNING, END, Position, PositionKind, Range, TopicPartition, ranges
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.common.times import seconds_hint
 from logctl.wire import errors
@@ -334,5 +335,6 @@ def _held_back(offset: int, stable: dict[TopicPartition, Range]) -> OperationFai
     ends = ", ".join(f"{partition_text(key)} at offset {end}" for key, (_, end) in list(stable.items())[:5])
     return OperationFailed(
         f"offset {offset} cannot be read with read_committed yet: an open transaction blocks reading {ends}",
-        "run `logctl txn producers --open` to see the open transaction, and read again when the transaction has ended",
+        f"run {Command('txn producers --open')} to see the open transaction, and read again when the transaction has "
+        "ended",
     )

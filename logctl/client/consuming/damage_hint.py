@@ -6,6 +6,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 from logctl.wire.errors import WireError
 from logctl.wire.records import CorruptBatch
@@ -21,8 +22,8 @@ def damage_hint(cluster: Cluster, partition: tuple[str, int], error: WireError) 
     if not others:
         return _SKIP
     brokers = ("broker " if len(others) == 1 else "brokers ") + ", ".join(map(str, others))
-    command = f"logctl partition transfer-leader {partition[0]}:{partition[1]} --to {others[0]}"
-    return f"the batch may be intact on {brokers}: run `{command}` and read again; or {_SKIP}"
+    command = Command(t"partition transfer-leader {partition[0]}:{partition[1]} --to {others[0]}")
+    return f"the batch may be intact on {brokers}: run {command} and read again; or {_SKIP}"
 
 
 def _other_replicas(cluster: Cluster, topic: str, number: int) -> list[int]:

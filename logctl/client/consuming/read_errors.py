@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.client.routing import refusal
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
@@ -72,5 +73,8 @@ def read_refusal(partition: tuple[str, int], code: int, offset: int | None = Non
     topic, subject = partition[0], partition_text(partition)
     if code not in STORAGE_FAULTS:
         return refusal(subject, code, name=topic)
-    hint = f"run `logctl cluster health` to look for storage faults; for a tiered topic, `logctl tier status {topic}`"
+    hint = (
+        f"run {Command('cluster health')} to look for storage faults; for a tiered topic, "
+        f"{Command(t'tier status {topic}')}"
+    )
     return refusal(subject if offset is None else f"{subject}, offset {offset}", code, STORAGE_FAULTS[code], hint)

@@ -15,6 +15,7 @@ from logctl.client.consuming.read_errors import read_refusal
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
@@ -92,5 +93,5 @@ def _undelivered(partition: TopicPartition, offset: int) -> DeadlineExceeded:
     topic, number = partition
     return DeadlineExceeded(
         f"partition {number} of {topic}, offset {offset}: the broker is taking too long to read from remote storage",
-        f"run `logctl tier status {topic}` to see remote storage errors, or allow more time with --timeout",
+        f"run {Command(t'tier status {topic}')} to see remote storage errors, or allow more time with --timeout",
     )

@@ -18,6 +18,7 @@ from logctl.client.consuming.group_member import ask_coordinator
 from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.wire import errors
 from logctl.wire.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 
@@ -37,13 +38,13 @@ def need_share_groups(cluster: Cluster, deadline: Deadline) -> None:
     if newest(cluster, "ShareFetch", deadline) < 1:  # version 0 was an early access
         raise NotOffered(
             "this cluster has no share groups, which were added in Apache Kafka 4.1",
-            "upgrade the brokers, or read as a member of a consumer group with `logctl record consume --group`",
+            f"upgrade the brokers, or read in a consumer group with {Command('record consume --group GROUP')}",
         )
     need(cluster, "ShareFetch", deadline)
     if not serves_groups(cluster, "share", deadline):
         raise NotOffered(
             "share groups are switched off in this cluster: the feature share.version is 0",
-            f"run `logctl cluster feature-upgrade share.version={_highest_level(cluster, deadline)}`",
+            f"run {Command(t'cluster feature-upgrade share.version={_highest_level(cluster, deadline)}')}",
         )
 
 
@@ -82,7 +83,7 @@ class ShareMember:
             response = self._send(subscribed, deadline)
         if code := response.error_code:
             is_other_kind = code == errors.GROUP_ID_NOT_FOUND
-            hint = "choose another name: `logctl group list` shows the type of each group" if is_other_kind else ""
+            hint = f"choose another name: {Command('group list')} shows the type of each group" if is_other_kind else ""
             subject = f"share group {self._group} cannot be joined"
             raise refusal(subject, code, response.error_message, hint, name=self._group)
         self._epoch = response.member_epoch

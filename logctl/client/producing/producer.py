@@ -57,6 +57,7 @@ from logctl.client.producing.batch_sender import (
 from logctl.client.producing.lanes import Batch, OpenLane, fill_open_batches, position_text, record_bytes
 from logctl.client.producing.partitioner import DEFAULT_PARTITIONER, Sticky, key_hashes, partition_for
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.security.route import TunnelDown
 from logctl.wire import errors
@@ -502,7 +503,7 @@ class Producer(BatchSender[Batch]):
             f"{where}: records could not be written within {self._options.timeout_s:g} s; {why}",
             self._trouble.hint
             if isinstance(self._trouble, AdvertisedUnreachable | TunnelDown)
-            else "check the partition's leader and replicas with `logctl topic describe`",
+            else f"check the partition's leader and replicas with {Command('topic describe')}",
         )
 
     def _halt(self, error: LogctlError) -> None:

@@ -19,6 +19,7 @@ from logctl.client.coordinators import GROUP, TRANSACTION, GroupMetadata, find_r
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, top_level
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.add_offsets_to_txn import AddOffsetsToTxnRequest
@@ -62,13 +63,6 @@ class MaxVersions(NamedTuple):
 
 VERSION_1: Final = MaxVersions(11, 4, 4)
 VERSION_2: Final = MaxVersions(None, None, 5)
-_HINTS: Final = {
-    errors.COORDINATOR_NOT_AVAILABLE: "the coordinator's partition of __transaction_state or __consumer_offsets has "
-    "no leader, or fewer in-sync replicas than min.insync.replicas; run `logctl cluster health`",
-    errors.CONCURRENT_TRANSACTIONS: "the commit or abort markers of this transactional id's previous transaction are "
-    "not written yet; run `logctl txn describe` to list that transaction's partitions, and `logctl cluster health` "
-    "to check their leaders and replicas",
-}
 
 
 def protocol_of(cluster: Cluster, deadline: Deadline) -> MaxVersions:
@@ -174,7 +168,7 @@ class TransactionRequests:
             else:
                 if response is not None and code == errors.NONE:
                     return response
-                failure = refusal(subject, code, hint=_HINTS.get(code, ""))
+                failure = refusal(subject, code, hint=_hint(code))
                 if not errors.describe(code).retriable:
                     raise failure
                 if code != errors.CONCURRENT_TRANSACTIONS:
@@ -238,3 +232,19 @@ def _codes_of_whole_request(response: AddPartitionsToTxnResponse) -> Iterable[in
 
 def _offset_commit_codes(response: TxnOffsetCommitResponse) -> Iterable[int]:
     return (result.error_code for topic in response.topics for result in topic.partitions)
+
+
+def _hint(code: int) -> str:
+    health = Command("cluster health")
+    if code == errors.COORDINATOR_NOT_AVAILABLE:
+        return (
+            "the coordinator's partition of __transaction_state or __consumer_offsets has no leader, or fewer in-sync "
+            f"replicas than min.insync.replicas; run {health}"
+        )
+    if code == errors.CONCURRENT_TRANSACTIONS:
+        return (
+            "the commit or abort markers of this transactional id's previous transaction are not written yet; run "
+            f"{Command('txn describe')} to list that transaction's partitions, and {health} to check their leaders "
+            "and replicas"
+        )
+    return ""

@@ -10,7 +10,7 @@ from logctl.common.errors import UsageError
 from logctl.common.files.text import refuse_utf_16
 
 ENCODING_HINT: Final = (
-    "save the file as UTF-8, or name its encoding with `logctl record produce --encoding`, such as windows-1252 "
+    "save the file as UTF-8, or name its encoding with `record produce --encoding`, such as windows-1252 "
     "(Western Europe), windows-1250 (Central Europe), mac-roman or utf-16; --dry-run shows the result"
 )
 _MARK_STARTS: Final = (b"\xef", b"\xfe", b"\xff")

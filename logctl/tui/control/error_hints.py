@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, PartialFailure
 
 _NOT_AUTHORIZED: Final = re.compile(r"\b([A-Z_]+)_AUTHORIZATION_FAILED\b")
@@ -22,5 +23,5 @@ def hint_of(error: LogctlError) -> str:
     texts = [error.message, error.kafka_name, *(error.failures if isinstance(error, PartialFailure) else ())]
     if error.hint or not (resource := denied_resource(" ".join(texts))):
         return error.hint
-    command = "logctl acl explain --principal User:NAME"
-    return f"your Kafka user lacks a permission on the {resource}; an administrator finds the ACL with `{command}`"
+    command = Command("acl explain --principal User:NAME")
+    return f"your Kafka user lacks a permission on the {resource}; an administrator finds the ACL with {command}"

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from textual.message import Message
 
+from logctl.common.advice import Command
+
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
     from logctl.tui.control.jobs import Job, MakeRun
@@ -57,9 +59,9 @@ class JobList(list["Job"]):
         for job in (job for job in self._interrupted if job.state is not JobState.DONE):
             sentence = f"interrupted {job.title}" + (f": {job.error.message}" if job.error else "")
             if job.checklist is not None:
-                sentence += "; `logctl playbook history` has the id of the run to resume or roll back"
+                sentence += f"; {Command('playbook history')} has the id of the run to resume or roll back"
             elif job.plan_id:
-                sentence += f"; run `logctl audit resume {job.plan_id}` or `logctl audit undo {job.plan_id}`"
+                sentence += f"; run {Command(t'audit resume {job.plan_id}')} or {Command(t'audit undo {job.plan_id}')}"
             yield sentence
 
     def publish(self) -> None:

@@ -6,7 +6,6 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.listing import health_item
 from logctl.admin.health.causes.monitor import CauseMonitor
-from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.admin.health.causes.services import HealthWithServices
 from logctl.admin.health.causes.shared_samples import SharedSampler
 from logctl.admin.health.findings import HealthThresholds
@@ -21,6 +20,6 @@ class HealthFeed:
     def read(self, session: Session) -> tuple[Item, Evidence]:
         """Return the cluster's row, and the data behind its causes."""
         report = self._health.look(session)
-        causes = with_target_flags(self._causes.causes(session, report), session.target)
+        causes = self._causes.causes(session, report)
         assert self._causes.evidence is not None
         return health_item(report, self._health.checks, causes), self._causes.evidence

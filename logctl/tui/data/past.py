@@ -156,7 +156,7 @@ def _read_shown_groups(store: ReadingStore, session: Session, visible: Sequence[
 def _past(name: str, history: OffsetHistory) -> Item:
     from logctl.admin.timeline.onsets import lag_onsets
     from logctl.admin.timeline.picture import MARKS
-    from logctl.admin.timeline.words import EXPLANATIONS
+    from logctl.admin.timeline.words import explanation
 
     points = history.points
     events = [[event.at_ms, MARKS[event.kind], f"{event.kind}: {event.detail}"] for event in history.events]
@@ -170,7 +170,7 @@ def _past(name: str, history: OffsetHistory) -> Item:
         "events": events,
         "onsets": [list(onset) for onset in lag_onsets(history)],
         "topics": sorted({topic for topic, _ in history.timeline.places}),
-        "notes": [*(f"gap (░): {EXPLANATIONS[reason][0]}" for reason in gaps), *history.notes],
+        "notes": [*(f"gap (░): {explanation(reason)[0]}" for reason in gaps), *history.notes],
     }
 
 

@@ -28,8 +28,6 @@ class ReadingStore:
         self.window = TimeWindow()
         self.is_paused = False
         self.is_read_only = False
-        self.advice: Callable[[str], str] = str
-        """Names the shown cluster in the commands that a text advises."""
         self.shown_command: Callable[[str], str] = str
         """Removes the flags that name the shown cluster from the commands in a text."""
         self.notices: Mapping[str, str] = {}

@@ -76,17 +76,17 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     blocks: list[Sequence[Line]] = [
         list(_error_lines(job)),
         [[(sentence, ALERT)] for sentence in job.decision.broken_rules] if job.decision and refusal_of(job) else (),
-        styled_lines(consequences[:split], width, job.cluster.advice),
+        styled_lines(consequences[:split], width),
         _progress_grid(job, width) if is_moving else (),
         list(checklist_lines(job.checklist)) if job.checklist is not None else (),
-        [[("✓ ", GOOD), (text, "")] if role == GOOD else [(job.cluster.advice(text), role)] for text, role in results],
+        [[("✓ ", GOOD), (text, "")] if role == GOOD else [(text, role)] for text, role in results],
     ]
     if shown is not None and job.checklist is None and not has_results:
         steps, *tables, differences = detail_blocks(shown, width)
-        bars = styled_lines(consequences[split:], width, job.cluster.advice)[1:]  # without the empty line
+        bars = styled_lines(consequences[split:], width)[1:]  # without the empty line
         blocks += [*tables, bars, steps, differences] if job.grid_moves else [steps, *tables, differences]
     elif job.plan is not None:
-        blocks.append([[(job.cluster.advice(note), WARNING)] for note in job.plan.notes])
+        blocks.append([[(note, WARNING)] for note in job.plan.notes])
     return [line for block in blocks if block for line in ((), *block)][1:]
 
 
@@ -95,7 +95,7 @@ def _progress_grid(job: Job, width: int) -> list[Line]:
     assert job.preview is not None
     warnings = (line for line in job.preview.consequences if line.role is LineRole.WARNING)
     return [
-        *styled_lines(warnings, width, job.cluster.advice),
+        *styled_lines(warnings, width),
         *grid_lines(job.grid_moves, width, _GRID_ROWS, job.progress.copied),
     ]
 
@@ -117,7 +117,7 @@ def _error_lines(job: Job) -> Iterator[Line]:
     if job.state is JobState.FAILED:
         yield [(job.error.message, ALERT)]
     if hint := hint_of(job.error):
-        yield [(job.cluster.advice(hint), "")]
+        yield [(hint, "")]
 
 
 def checklist_lines(checklist: Checklist) -> Iterator[Line]:

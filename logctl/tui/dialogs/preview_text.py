@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from rich.cells import cell_len
@@ -30,12 +30,12 @@ _ROLES: Final = {
 }
 
 
-def styled_lines(lines: Iterable[PreviewLine], width: int, advice: Callable[[str], str] = str) -> list[Line]:
-    """Return the lines in colours, each wrapped below the start of its text. `advice` names the cluster in commands."""
+def styled_lines(lines: Iterable[PreviewLine], width: int) -> list[Line]:
+    """Return the lines in colours, each wrapped below the start of its text."""
     styled: list[Line] = []
     for line in with_charts(lines, width):
         role = _ROLES[line.role]
-        spans = [(line.lead, role or MUTED), (advice(line.text), role), (line.mark, RISK_ROLES[line.risk])]
+        spans = [(line.lead, role or MUTED), (line.text, role), (line.mark, RISK_ROLES[line.risk])]
         styled += wrapped([span for span in spans if span[0]], width, min(len(line.lead), width // 2) or 4)
     return styled
 

@@ -36,8 +36,6 @@ class FormModel:
 
     def __init__(self) -> None:
         self.facts: dict[str, Any] = {}
-        self.advice: Callable[[str], str] = str
-        """Names the shown cluster in the commands that a text advises."""
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         """The same fields for all values; labels, options, notes and what is hidden may differ."""
@@ -63,9 +61,9 @@ class FormModel:
         run = plan_or_continue(session, request.task.operation(request.arguments))
         run.validate()
         shown = (entry for entry in run.plan.consequences or () if entry.severity or entry.kind not in self.left_out)
-        lines = consequence_rows(shown, run.plan.warnings, width, self.advice)
+        lines = consequence_rows(shown, run.plan.warnings, width)
         if not run.plan.steps:
-            return [*lines, *([(self.advice(note), MUTED)] for note in note_sentences(run.plan))]
+            return [*lines, *([(note, MUTED)] for note in note_sentences(run.plan))]
         return [*lines, *self.plan_lines(session, run.plan, width)]
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
@@ -90,9 +88,7 @@ class HandMadeForm(FormModel):
         raise NotImplementedError
 
 
-def consequence_rows(
-    consequences: Iterable[Consequence], warnings: Iterable[str], width: int, advice: Callable[[str], str]
-) -> list[Line]:
+def consequence_rows(consequences: Iterable[Consequence], warnings: Iterable[str], width: int) -> list[Line]:
     """Return the consequences as the preview shows them, without the margin if no line has a mark there."""
     from logctl.admin.changes.preview import consequence_lines
     from logctl.tui.dialogs.preview_text import styled_lines
@@ -100,7 +96,7 @@ def consequence_rows(
     lines = consequence_lines(consequences, warnings, _MORE)
     if not any(line.lead.startswith("!") for line in lines):
         lines = [line._replace(lead=line.lead[2:]) for line in lines]
-    return styled_lines(lines, width, advice)
+    return styled_lines(lines, width)
 
 
 class _Unset(dict[str, Any]):

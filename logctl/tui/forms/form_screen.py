@@ -96,7 +96,7 @@ class FormScreen(PanelScreen):
         self._looked_up = set(form.lookups())
         cluster = self.dashboard.cluster
         assert cluster is not None, "a replay makes no changes"
-        form.advice, self._shown_command = cluster.advice, cluster.shown_command
+        self._shown_command = cluster.shown_command
         self._reader = LookupWorker(cluster, self._deliver)
         self._planner = LookupWorker(cluster, self._deliver, _TYPING_PAUSE_S)
         self._is_composed = False
@@ -184,7 +184,7 @@ class FormScreen(PanelScreen):
         message.stop()
         key, result = message.key, message.result
         if key is self._effect_of:
-            self._effect = _error_lines(result, self.form) if isinstance(result, LogctlError) else result
+            self._effect = _error_lines(result) if isinstance(result, LogctlError) else result
             if self.form.effect_interval_s:
                 self.set_timer(self.form.effect_interval_s, partial(self._plan_again, key))
         elif isinstance(key, str) and not isinstance(result, LogctlError):
@@ -391,5 +391,5 @@ def open_again(app: App[None], form: FormModel, values: FieldValues) -> None:
     app.push_screen(FormScreen(form, values))
 
 
-def _error_lines(error: LogctlError, form: FormModel) -> list[Line]:
-    return [[(error.message, ALERT), (f": {form.advice(hint)}" if (hint := hint_of(error)) else "", "")]]
+def _error_lines(error: LogctlError) -> list[Line]:
+    return [[(error.message, ALERT), (f": {hint}" if (hint := hint_of(error)) else "", "")]]

@@ -215,9 +215,7 @@ class NodeForm(_GridForm):
         optional = [
             FormField("drain", "Drain first", FieldKind.SWITCH, "Before removing the node, move its replicas off it."),
             _THROTTLE,
-            FormField(
-                "cordon", "Cordon", FieldKind.SWITCH, "Keep new replicas off the broker until `logctl node undrain`."
-            ),
+            FormField("cordon", "Cordon", FieldKind.SWITCH, "Keep new replicas off the broker until `node undrain`."),
             FormField(
                 "blocking",
                 "Allow outage",

@@ -60,7 +60,7 @@ class ReadingRecorder:
             return self.failure.message
         length = duration_text(int(time.monotonic() - self._began_s) * 1000)
         size = size_text(self.size_bytes)
-        replay = f"logctl dash --replay {shell_words.quote(str(self.path))}"
+        replay = shell_words.join(["logctl", "dash", "--replay", str(self.path)])
         return f"recorded {length} in {self.path} ({size}); view the recording with `{replay}`"
 
     def _work(self, cluster: str) -> None:

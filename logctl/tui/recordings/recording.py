@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import time_text
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.json_text import has_too_many_values
 from logctl.common.files.sizes import OUTPUT_MAX_BYTES, OUTPUT_VALUES_MAX, too_many_values
@@ -210,7 +211,7 @@ def _checked_header(path: Path, line: bytes) -> str:
     if not is_ours:
         raise UsageError(
             f"{path} is not a dashboard recording",
-            "create a dashboard recording with `logctl dash observe --record FILE`",
+            f"create a dashboard recording with {Command('dash observe --record FILE')}",
         )
     if version > VERSION:
         raise UsageError(

@@ -127,7 +127,7 @@ class TopicBrowsing:
         Raises UsageError for settings of the context that cannot be used: nothing is shown unmasked."""
         self.topic = topic
         self.partition = partition
-        self.properties = [pair for pair in cluster.target.properties if pair not in cluster.flags]
+        self.properties = list(cluster.target.properties)
         """Those that a shell command needs beside the cluster's flags."""
         self._new_reading = partial(RecordReading, cluster.target, cluster.connection_settings)
         usual = self._new_reading(DecodingChoice(reads_internal=True))

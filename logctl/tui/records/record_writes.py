@@ -87,7 +87,7 @@ def _dead_letter_warning(record: Record, topic: str) -> str:
     original = original_of(record)
     if original is None or original[0].topic == topic:
         return ""
-    return "the earlier dead letter stays; `logctl record copy --to-origin` sends both, unless it has --skip-superseded"
+    return "the earlier dead letter stays; `record copy --to-origin` sends both, unless it has --skip-superseded"
 
 
 def _described(record: Record, decoder: PayloadDecoder) -> tuple[str, ...]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.journal.listing import LISTED, plan_text, shown
 from logctl.admin.listings.units import UNKNOWN
+from logctl.common.advice import Command
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import all_changes
@@ -115,7 +116,7 @@ class AuditView(ResourceView):
     def notice(self) -> str:
         if self.store.fact(_JOURNAL.name, "shared"):
             return "the cluster's shared journal has no changes"
-        return "no changes to this cluster are recorded on this machine; see `logctl audit list --all-clusters`"
+        return f"no changes to this cluster are recorded on this machine; see {Command('audit list --all-clusters')}"
 
     def command(self) -> str:
         return "logctl audit list"

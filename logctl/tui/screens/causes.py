@@ -159,7 +159,7 @@ def remedy_actions(incident: Item) -> list[Action]:
 
 
 def _copy_remedy(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    dashboard.copy(dashboard.store.advice(_keyed(items[0])[0][1]["command"]))
+    dashboard.copy(_keyed(items[0])[0][1]["command"])
 
 
 _COPY_REMEDY: Final = Action("causes.copy", "Copy the first command", _copy_remedy, "c", ONE)
@@ -201,7 +201,7 @@ def _remedy_action(name: str, key: str, remedy: Item) -> Action:
         elif view is not None:
             dashboard.open(view, items[0]["subject"].removeprefix("group ") if view == "lag" else "")
         elif not remedy["change"]:
-            dashboard.copy(dashboard.store.advice(remedy["command"]))
+            dashboard.copy(remedy["command"])
         elif None in remedy["arguments"].values():
             dashboard.change(find(noun, verb), remedy["arguments"])
         else:

@@ -10,6 +10,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duratio
 from logctl.admin.listings.units import NOT_READ, duration_text, size_text, time_text
 from logctl.admin.topics.listing import LISTED, SIZED, sized
 from logctl.admin.topics.service_topics import is_service_state
+from logctl.common.system import shell_words
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons
@@ -203,7 +204,7 @@ class Compaction(ResourceView):
         )
 
     def command(self) -> str:
-        return f"logctl config get --topics-matching '*' {_POLICY} {' '.join(_NUMBERS)}"
+        return shell_words.join(["logctl", "config", "get", "--topics-matching", "*", _POLICY, *_NUMBERS])
 
 
 _UNCOMPACTED: Final = Column(

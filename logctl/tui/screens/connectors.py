@@ -18,7 +18,7 @@ from logctl.tui.widgets.styled import Line, wrapped
 _ROLES: Final = {"running": GOOD, "failed": ALERT, "degraded": ALERT, "stopped": MUTED}
 _NO_CLUSTER: Final = (
     "no Connect cluster is known: give --connect URL, set connect.url in the context, "
-    "or start a worker with `logctl service connect run`"
+    "or start a worker with `service connect run`"
 )
 
 

@@ -11,6 +11,7 @@ from logctl.admin.lag.listing import SUMMARY
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.wording import counted
 from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.charts.pasts import group_charts
 from logctl.tui.charts.sparklines import lag_trend_column
@@ -199,7 +200,7 @@ class GroupsView(ResourceView):
         return "there are no consumer groups, or none that this user may describe"
 
     def command(self) -> str:
-        return "logctl group lag --summary"
+        return shell_words.join(["logctl", "group", "lag", "--summary"])
 
 
 VIEW = GroupsView

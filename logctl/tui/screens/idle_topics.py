@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from logctl.admin.catalogue.read_registry import find_read
 from logctl.admin.listings.wording import counted
 from logctl.admin.topics.listing import LISTED
 from logctl.admin.topics.usage_listing import USAGE_COLUMNS
@@ -51,7 +52,8 @@ class IdleView(ReadView):
     def summary(self) -> Sequence[Line]:
         lines = [f"No running reader, no commit, and no record with a timestamp in the last {self._span}."]
         if unchecked := self.store.fact(self.source.name, "unchecked"):
-            lines.append(f"{counted(unchecked, 'more topic')} may be idle; `{self.command()}` names them.")
+            listing = find_read(self.read).advised(self.arguments())
+            lines.append(f"{counted(unchecked, 'more topic')} may be idle; {listing} names them.")
         return [[(line, MUTED)] for line in lines]
 
     def notice(self) -> str:

@@ -154,7 +154,7 @@ def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
         _in_thread(app, lambda: _exported(path, browsing.topic, records, whole, is_confirmed))
         return ""
 
-    lines = ["The export file gets one JSON line per record, in the format of `logctl record produce --json`."]
+    lines = ["The export file gets one JSON line per record, in the format of `record produce --json`."]
     title = f"Export {counted(len(records), 'marked record' if table.marks else 'shown record')}"
     app.push_screen(AskScreen(title, lines, take, text=f"{browsing.topic}.jsonl"))
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.listings.units import rate_count_text, time_text
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 from logctl.services.mirror.admin.listing import MIRRORS
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes, opens
 from logctl.tui.data.collect import Item
@@ -30,7 +30,7 @@ def _to_fail_over(items: Sequence[Item]) -> Mapping[str, Any]:
 
 def _copy_verify(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """A verification reads every record, and is left to the shell."""
-    dashboard.copy(dashboard.shell_command(shell_words.join(["logctl", "mirror", "verify", items[0]["name"]])))
+    dashboard.copy(Command(t"mirror verify {items[0]['name']}").line)
 
 
 class MirrorsView(ReadView):

@@ -11,6 +11,7 @@ from logctl.admin.listings.columns import count, size
 from logctl.admin.listings.units import NOT_READ, UNKNOWN, size_text
 from logctl.admin.topics.partition_listing import LISTED, MOVING, items_of
 from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.control.actions import changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -292,8 +293,8 @@ class Partitions(TopicPage):
 
     def command(self) -> str:
         if self.argument.startswith(OF_BROKER):
-            return f"logctl logdir describe --broker {self.argument.removeprefix(OF_BROKER)}"
-        return f"logctl partition list {self.argument}".rstrip()
+            return shell_words.join(["logctl", "logdir", "describe", "--broker", self.argument.removeprefix(OF_BROKER)])
+        return shell_words.join(["logctl", "partition", "list", *self.argument.split()])
 
 
 VIEW = Partitions

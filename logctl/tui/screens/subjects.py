@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _INTERVAL_S: Final = 10.0
 _NO_REGISTRY: Final = (
     "no schema registry is known: give --registry URL, set schema.registry.url in the context, "
-    "or start one with `logctl service registry run`"
+    "or start one with `service registry run`"
 )
 
 

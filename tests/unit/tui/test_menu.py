@@ -146,22 +146,3 @@ def test_the_panels_of_the_overview_have_the_menu_and_the_footer_begins_with_its
 def test_a_command_names_the_cluster_also_where_the_flags_did_not(target, context, flags):
     settings = ConnectionSettings([Address("localhost", 1)], context=context and Context(context))
     assert ShownCluster(target, settings).command_line("logctl topic delete t") == f"logctl topic delete t {flags}"
-
-
-@pytest.mark.parametrize(
-    ("text", "advised"),
-    [
-        ("run `logctl topic create t`, then wait", "run `logctl topic create t -b h:1`, then wait"),
-        ("to lift it: logctl group peek -- -g", "to lift it: logctl group peek -b h:1 -- -g"),
-        ("logctl node start 2", "logctl node start 2 -b h:1"),
-        ("remove: logctl acl revoke 'a;b'; logctl x y", "remove: logctl acl revoke 'a;b' -b h:1; logctl x y -b h:1"),
-        ("end: logctl a b && logctl x y", "end: logctl a b -b h:1 && logctl x y -b h:1"),
-        ("end: logctl a b; if ($?) { logctl x y; }", "end: logctl a b -b h:1; if ($?) { logctl x y -b h:1; }"),
-        ("logctl node start 2 -C a", None),
-        ("run `logctl mirror failover old --to new`", None),
-        ("read `logctl node logs 2`; logctl has no more", None),
-    ],
-)
-def test_an_advised_command_names_the_cluster_once(text, advised):
-    cluster = ShownCluster(ClusterTarget(), ConnectionSettings([Address("h", 1)]))
-    assert cluster.advice(text) == (advised or text)

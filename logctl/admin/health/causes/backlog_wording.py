@@ -14,7 +14,7 @@ from logctl.admin.health.causes.model import (
 )
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag_figures import PartitionLag
@@ -61,13 +61,11 @@ def _partition_text(entry: PartitionLag) -> str:
 
 
 def delay_advice(backlog: Backlog) -> str:
-    command = shell_words.join(["logctl", "group", "delay", "set", *positional(backlog.group), "DURATION"])
-    return f"declare its allowed delay with `{command}`"
+    return f"declare its allowed delay with {Command(t'group delay set {positional(backlog.group)} DURATION')}"
 
 
 def deciding_command(backlog: Backlog) -> str:
-    command = ["logctl", "group", "lag", "--fail-on", "warning", *positional(backlog.group)]
-    return f"`{shell_words.join(command)}` waits for a verdict"
+    return f"{Command(t'group lag --fail-on warning {positional(backlog.group)}')} waits for a verdict"
 
 
 def record_remedy(label: str, topic: str, number: int, offset: int) -> Remedy:

@@ -29,6 +29,7 @@ from logctl.admin.nodes.cluster_view import ClusterView, missing, unanswered
 from logctl.admin.nodes.damage import LogDirFault
 from logctl.client.connection.cluster_identity import OtherCluster
 from logctl.client.connection.dial import AdvertisedUnreachable
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.security.route import TunnelDown
 
@@ -240,7 +241,7 @@ def _fenced_hint(evidence: Evidence, node_id: int) -> str:
         return (
             "the node runs, but does not follow this recovered quorum. If the node was recovered with another "
             "--survivor, the node belongs to a second cluster with the same id: stop all nodes, and run "
-            "`logctl cluster quorum-recover --config FILE --survivor NODE` with the same NODE on every machine. "
+            f"`logctl cluster quorum-recover --config FILE --survivor NODE` with the same NODE on every machine. "
             "Otherwise read the node's log"
         )
     return "the node runs, but the controller has fenced its broker: read the node's log for the reason"
@@ -270,12 +271,17 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
             "if the data is lost for good, start the node with an empty log directory, and it copies its replicas again"
         )
     if node_id in evidence.machines:
-        return f"read the node's log with `logctl node logs {node_id}`, then run `logctl node start {node_id}`"
+        return (
+            f"read the node's log with {Command(t'node logs {node_id}')}, then run {Command(t'node start {node_id}')}"
+        )
     if node_id in evidence.view.brokers:
         return f"check that the broker runs, and that {evidence.view.brokers[node_id].address} is reachable"
     if evidence.view.refused_commands:
         return "if a vendor hosts the cluster, check its status page or ask its support; otherwise start the broker"
-    return f"start the node on its machine, or remove it permanently with `logctl node decommission {node_id} --drain`"
+    return (
+        "start the node on its machine, or remove it permanently with "
+        f"{Command(t'node decommission {node_id} --drain')}"
+    )
 
 
 def _startable(evidence: Evidence, node_id: int) -> bool:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.health.causes.evidence import Evidence, Unexplained
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, has_interim_settings
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
@@ -19,7 +19,7 @@ _ONLY_SAVED: Final = "the topic's newest records are then only in the backup"
 
 
 class _KnownRestore(NamedTuple):
-    replace_command: str
+    replace_command: Command
     final_changes: Mapping[str, str | None] | None = None
     met_producer: bool = False
     replaces: bool = False
@@ -53,19 +53,19 @@ def closed_topic_cause(topic: ClosedTopic) -> Cause:
     hints = [] if stopped else [f"check first that the {purpose} is not running on another machine"]
     if restore.met_producer:
         hints.append("a producer has written to the topic: stop the topic's clients, and then finish the restore")
-        remedies.insert(0, read_remedy("finish the restore", shell_words.split(restore.replace_command)[1:]))
+        remedies.insert(0, read_remedy("finish the restore", restore.replace_command.words))
     else:
         hints.append(f"to finish the {purpose}, repeat its command")
         if own:
             remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", own.plan_id]))
         if topic.entry or has_interim_settings(topic.configs):
-            hints.append(f"if producers have written meanwhile, stop them and run `{restore.replace_command}`")
+            hints.append(f"if producers have written meanwhile, stop them and run {restore.replace_command}")
     if topic.entry and not has_interim_settings(topic.configs):
         hints.append("if another machine has finished the restore, only end it here with --give-up")
     if topic.marker and not topic.marker.purpose:
         hints.append(
             f"this machine has no record of the topic's earlier {' and '.join(topic.marker.own)}; "
-            f"`{_restore_command(topic.name)} --as NAME --dry-run` shows the saved settings"
+            f"{Command(t'backup restore --topic {topic.name} --as NAME --dry-run')} shows the saved settings"
         )
     return cause(
         "change-abandoned",
@@ -84,22 +84,19 @@ def reopening_remedies(topic: ClosedTopic) -> Iterator[Remedy]:
     return _ways_to_give_up(topic, _known_restore(None, topic.name))
 
 
-def _restore_command(name: str) -> str:
-    return f"logctl backup restore --topic {name}"
-
-
 def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
     """Return what this plan says of the topic's restore from a backup."""
     from logctl.admin.restoring.other_producers import OtherProducer
 
-    command = f"{_restore_command(name)} --replace"
+    command = Command(t"backup restore --topic {name} --replace")
     if record is None:
         return _KnownRestore(command)
     for number, step in enumerate(record.document["steps"]):
         arguments = step["arguments"]
         if "interim_configs" in arguments and arguments["topic"]["name"] == name:
+            stored = arguments.get("replace_command", "").removeprefix("logctl ")
             return _KnownRestore(
-                shell_words.from_stored(arguments.get("replace_command", command)),
+                Command(stored) if stored else command,
                 {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]},
                 OtherProducer.journal_code in record.step(number).codes,
                 arguments.get("replace", False),
@@ -150,7 +147,7 @@ def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Rem
         yield _settings_template(topic)
     if topic.entry:
         label = "give up, and use the topic as it is" + (f" ({_ONLY_SAVED})" if restore.replaces else "")
-        yield read_remedy(label, [*_restore_command(topic.name).split()[1:], "--give-up", *restore.store_options])
+        yield read_remedy(label, ["backup", "restore", "--topic", topic.name, "--give-up", *restore.store_options])
 
 
 def _settings_template(topic: ClosedTopic) -> Remedy:

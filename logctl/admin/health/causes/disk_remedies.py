@@ -25,6 +25,7 @@ from logctl.admin.health.causes.settings import duration_setting, limit_setting,
 from logctl.admin.health.causes.tier import status_remedy
 from logctl.admin.health.causes.volumes import FillingVolume
 from logctl.admin.listings.units import duration_text, size_text
+from logctl.common.advice import Command
 
 _CHECK_MARGIN_MS: Final = 15_000
 """The time in which the effect of a retention check shows in the sizes of the logs."""
@@ -184,8 +185,8 @@ def _age_limit(
     age, size_bytes = duration_setting(age_ms), sum(volume.replica_sizes)
     settings = {"retention.ms": age, **size_settings}
     label = (
-        f"delete ALL records of topic {topic} ({size_text(size_bytes)}), and new records too "
-        f"until `logctl audit undo` restores {', '.join(settings)}"
+        f"delete ALL records of topic {topic} ({size_text(size_bytes)}), and new records too until "
+        f"{Command('audit undo')} restores {', '.join(settings)}"
     )
     return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), size_bytes)
 

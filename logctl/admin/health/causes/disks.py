@@ -25,15 +25,12 @@ from logctl.admin.health.causes.model import Cause, brokers_text, cause
 from logctl.admin.health.causes.volumes import FillingVolume, filling_volumes
 from logctl.admin.health.findings import HealthFinding
 from logctl.admin.listings.units import duration_text, rate_text, size_text
+from logctl.common.advice import Command
 from logctl.common.reserve_file import FREE_SPACE_HINT
 
 _IMMINENT_S: Final = 600.0
 _QUOTA_WORKS_MS: Final = 90_000
 """After this time the measured rate is that under the quota."""
-_CANCEL_HINT: Final = (
-    "a reassignment is copying replicas onto the volume: first run `logctl reassign cancel`, which removes the "
-    "unfinished copies and loses no records; enlarge the volume before you repeat the reassignment"
-)
 _TITLE_CELLS: Final = 38
 _NOTABLE_SHARE: Final = 0.01
 _EXTENT_STEPS: Final = 20
@@ -73,7 +70,7 @@ def _disk_full(evidence: Evidence, volumes: list[FillingVolume], unexplained: Un
     volume = volume._replace(topic_rate=0.0)  # a quota for producers would free nothing
     retention = evidence.retention.get(volume.topic or "")
     if is_receiving_replicas(evidence, volume):
-        hint = _CANCEL_HINT
+        hint = _cancel_hint()
     elif volume.topic is None:
         hint = FREE_SPACE_HINT
     elif volume.topic in uncompactable_topics(evidence):
@@ -82,9 +79,9 @@ def _disk_full(evidence: Evidence, volumes: list[FillingVolume], unexplained: Un
         hint = _hint(evidence, volume)
     else:
         hint = (
-            f"`logctl topic trim {volume.topic} --to-latest`, a shorter retention.ms, or `logctl topic delete` deletes "
-            "records and frees their space within seconds; to keep the records, enlarge the volume, or move other "
-            "programs' data off it"
+            f"{Command(t'topic trim {volume.topic} --to-latest')}, a shorter retention.ms, or "
+            f"{Command('topic delete')} deletes records and frees their space within seconds; to keep the records, "
+            "enlarge the volume, or move other programs' data off it"
         )
     return cause(
         "disk-filling",
@@ -177,7 +174,7 @@ def _knows_deletions(volume: FillingVolume) -> bool:
 
 def _hint(evidence: Evidence, volume: FillingVolume) -> str:
     if is_receiving_replicas(evidence, volume):
-        return _CANCEL_HINT
+        return _cancel_hint()
     if _is_freeing(volume) and not volume.is_topic_growing:
         return "wait: the broker removes deleted segments after file.delete.delay.ms"
     if volume.topic is None:
@@ -193,9 +190,9 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
         return _tiered_hint(volume.topic, retention.local, is_late=is_retention_late(evidence, volume))
     if retention_obstacle(evidence, volume):
         return (
-            "without further writes, only retention.ms removes an active segment, and `topic trim` does not; "
-            "a lowered retention.ms or retention.bytes keeps deleting new records: if you lower them, later restore "
-            "both and segment.bytes with `logctl audit undo ID` (`logctl audit list` shows the id)"
+            "without further writes, only retention.ms removes an active segment, and `topic trim` does not; a "
+            "lowered retention.ms or retention.bytes keeps deleting new records: if you lower them, later restore "
+            f"both and segment.bytes with {Command('audit undo ID')} ({Command('audit list')} shows the id)"
         )
     if volume.paused_s:
         return "the disk fills again if the producers resume: keep them stopped or slowed until space is free"
@@ -226,3 +223,10 @@ def _tiered_hint(topic: str, local: LocalRetention, *, is_late: bool) -> str:
         )
     first = "first slow down or stop the producers, then " if is_late else ""
     return f"topic {topic} uses tiered storage: {first}lower its local retention; doing so loses no records"
+
+
+def _cancel_hint() -> str:
+    return (
+        f"a reassignment is copying replicas onto the volume: first run {Command('reassign cancel')}, which removes "
+        "the unfinished copies and loses no records; enlarge the volume before you repeat the reassignment"
+    )

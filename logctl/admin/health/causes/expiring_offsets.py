@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from logctl.admin.groups.expiry_listing import time_left_text
 from logctl.admin.groups.offset_expiry import CHECK_DELAY_MS, RETENTION_SETTING
 from logctl.admin.health.causes.evidence import Backlog, Evidence
@@ -11,12 +9,7 @@ from logctl.admin.health.causes.expiry import notice_ms
 from logctl.admin.health.causes.model import Cause, cause, positional, read_remedy
 from logctl.admin.health.causes.mutes import batch_jobs_in
 from logctl.admin.listings.units import duration_text
-
-_HINT: Final = (
-    "without offsets, auto.offset.reset=latest skips the unread records. Run the group's consumers, or save the "
-    "offsets and restore them before the next run with `logctl group reset GROUP --from-file FILE`. For longer pauses, "
-    f"raise the brokers' {RETENTION_SETTING}"
-)
+from logctl.common.advice import Command
 
 
 def expiring_offsets(evidence: Evidence, backlog: Backlog) -> Cause | None:
@@ -52,7 +45,15 @@ def expiring_offsets(evidence: Evidence, backlog: Backlog) -> Cause | None:
         f"group {group}",
         f"Group {group} {'will' if expiry.since_ms and not expiry.is_minimum else 'may'} lose its offsets",
         f"{backlog.unread(backlog.partitions).text}, {when}",
-        hint=_HINT,
+        hint=_hint(),
         remedies=[read_remedy("print the offsets to save", export)],
         expires_ms=evidence.now_ms + left_ms,
+    )
+
+
+def _hint() -> str:
+    return (
+        "without offsets, auto.offset.reset=latest skips the unread records. Run the group's consumers, or save the "
+        f"offsets and restore them before the next run with {Command('group reset GROUP --from-file FILE')}. "
+        f"For longer pauses, raise the brokers' {RETENTION_SETTING}"
     )

@@ -26,6 +26,7 @@ from logctl.admin.health.partition_checks import wanted_factors
 from logctl.admin.listings.units import duration_text, rate_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.nodes.cluster_view import ClusterView, missing
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable
 
 _TITLES: Final = {
@@ -44,10 +45,6 @@ _TITLES: Final = {
 _LATE: Final = (
     "a broker that has just started catches up by itself; "
     "if replicas stay out of sync, check their broker's log, disk and network"
-)
-_NO_LEADER: Final = (
-    "no replica catches up without a leader: restore the last in-sync replica, or accept lost records with "
-    "`logctl partition elect --unclean --all`"
 )
 _UNREAD_MS: Final = 90_000
 _FEW: Final = 4
@@ -142,8 +139,8 @@ def permission_causes(unexplained: Unexplained) -> Iterator[Cause]:
             "cluster",
             f"{counted(len(checks), 'health check')} not permitted",
             f"missing permissions: {', '.join(sorted({finding.missing_right for finding in found}))}",
-            hint="ask an administrator for the missing ACLs (`logctl acl grant`); "
-            "until then the health checks that need them are skipped",
+            hint=f"ask an administrator for the missing ACLs ({Command('acl grant')}); until then the health checks "
+            "that need them are skipped",
             effects=[_needed_right(denied) for denied in checks.values()],
         )
 
@@ -249,7 +246,9 @@ def _replication(view: ClusterView, found: Sequence[HealthFinding]) -> Cause:
     worst = next(checks[check] for check in _REPLICATION if check in checks)
     partitions = (entry for topic in view.topics.values() for entry in topic.partitions)
     lagging = {broker for entry in partitions for broker in missing(entry)} & view.brokers.keys()
-    flag, hint = ("--offline", _NO_LEADER) if worst[0].check == "offline-partitions" else ("--under-replicated", _LATE)
+    flag, hint = (
+        ("--offline", _no_leader_hint()) if worst[0].check == "offline-partitions" else ("--under-replicated", _LATE)
+    )
     return cause(
         "other",
         severity_of(found),
@@ -310,3 +309,10 @@ def _add_replicas(view: ClusterView) -> Remedy:
     leaders = {"leaders": True} if factors.keys() - view.factors.keys() else {}
     label = f"add replicas to {join_names(list(factors), 3)}"
     return change_remedy(label, "reassign execute", replication_factor=factors, **leaders)
+
+
+def _no_leader_hint() -> str:
+    return (
+        "no replica catches up without a leader: restore the last in-sync replica, or accept lost records with "
+        f"{Command('partition elect --unclean --all')}"
+    )

@@ -11,6 +11,7 @@ from typing import Final
 from logctl.admin.groups.expiry_listing import time_left_text
 from logctl.admin.health.causes.model import SHOW_HISTORY, UNCHECKED_MARK, Cause, cause, read_remedy
 from logctl.admin.listings.wording import join_names
+from logctl.common.advice import Command
 
 _SHOWN_GROUPS: Final = 5
 _NAMED_GROUPS: Final = 20
@@ -84,7 +85,7 @@ def _expiry_advice(notes: Sequence[Cause]) -> str:
         return ""
     return (
         f"; the first {time_left_text(first_ms - time.time() * 1000, is_minimum=False)}. Run the consumers, or save "
-        "the offsets with `logctl group reset GROUP --all-topics --to-current --export`"
+        f"the offsets with {Command('group reset GROUP --all-topics --to-current --export')}"
     )
 
 
@@ -97,7 +98,7 @@ def _merged(causes: Sequence[Cause]) -> Cause:
         "cluster",
         f"{len(causes):,} more groups {titles[kind]}",
         join_names(map(_group_of, causes), _NAMED_GROUPS) if is_note else "the worst first:",
-        hint="" if is_note else "`logctl dash` and -o json show the cause of each group",
+        hint="" if is_note else f"{Command('dash')} and -o json show the cause of each group",
         effects=_group_lines(causes) if not is_note or kind in _DETAILED_KINDS else (),
         remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],
         extent=len(causes),

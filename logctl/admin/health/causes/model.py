@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.listings.wording import with_noun
 from logctl.admin.plugins import plugins
+from logctl.common.advice import Command
 from logctl.common.system import shell_words
 
 _DECLARED: Final = [kind for plugin in plugins() if plugin.check for kind in plugin.check.cause_kinds]
@@ -61,7 +62,7 @@ class RecordPosition(TypedDict):
 
 class Remedy(TypedDict):
     label: str
-    command: Annotated[str, "the command line of the suggested fix, without the options that select the cluster"]
+    command: Annotated[str, "the command line of the suggested fix, with the options that selected the cluster"]
     change: Annotated[
         str | None,
         "the cluster change that the suggested fix makes, as a command name such as 'node start'; null if none",
@@ -151,7 +152,7 @@ def change_remedy(label: str, change: str, **arguments: Any) -> Remedy:
     """A remedy that makes a registered change, such as 'node start'."""
     from logctl.admin.changes.registry import find
 
-    command = find(*change.split(" ", 1)).command_line(arguments)
+    command = find(*change.split(" ", 1)).advised(arguments).line
     return {"label": label, "command": command, "change": change, "arguments": arguments, "record": None}
 
 
@@ -167,14 +168,16 @@ def set_aside_remedy(topic: str, partition: int, offset: int) -> Remedy:
 def start_remedy(label: str, node_ids: Sequence[int], data: str | None = None) -> Remedy:
     """Without --detach the shell would run a node of the default data folder in the foreground."""
     remedy = change_remedy(label, "node start", nodes=list(node_ids), **({"data": data} if data else {}))
-    remedy["command"] += " --detach"
-    return remedy
+    return {
+        **remedy,
+        "command": Command(t"node start {list(node_ids)} {['--data', data] if data else []} --detach").line,
+    }
 
 
 def read_remedy(label: str, words: Sequence[str], record: RecordPosition | None = None) -> Remedy:
     """A remedy that only shows data, or that has no form in the dashboard. `words` follow `logctl`."""
-
-    command = shell_words.join(["logctl", *words])
+    is_local = words[0] == "service"
+    command = shell_words.join(["logctl", *words]) if is_local else Command(t"{list(words)}").line
     return {"label": label, "command": command, "change": None, "arguments": {}, "record": record}
 
 

@@ -9,7 +9,6 @@ from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.listing import HEALTH, folded, health_item
 from logctl.admin.health.causes.model import Cause, is_unchecked, needs_attention
 from logctl.admin.health.causes.monitor import CauseMonitor
-from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.admin.health.causes.services import HealthWithServices, ServiceCode
 from logctl.admin.health.findings import HealthThresholds
 from logctl.admin.health.monitor import HealthReport
@@ -46,7 +45,7 @@ class HealthRounds:
                 {**cause, "unchecked_since_ms": evidence.now_ms} if cause["kind"] == "not-permitted" else cause
                 for cause in causes
             ]
-        item = health_item(report, self._monitor.checks, with_target_flags(causes, session.target))
+        item = health_item(report, self._monitor.checks, causes)
         view = HEALTH.view([item], errors if outcome == "ok" else {}, cluster_id=report.view.cluster_id)
         shown = view if self._has_named_checks else folded(view, report.findings)
         return shown._replace(outcome=outcome, reported_errors=unread, observed=self._causes.evidence)

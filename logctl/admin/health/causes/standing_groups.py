@@ -34,7 +34,7 @@ from logctl.admin.lag.words import (
 )
 from logctl.admin.listings.units import rate_count_text
 from logctl.admin.listings.wording import counted
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag_figures import PartitionLag
@@ -202,8 +202,8 @@ def stopped_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
     hint = f"start the group's consumers; if the group is a job that runs at intervals, {delay_advice(backlog)}"
     topic = stuck[0][0].topic
     if topic.lower().endswith(_DEAD_LETTER_ENDINGS):
-        redrive = shell_words.join(["logctl", "record", "copy", topic, "--to-origin", "--group", backlog.group])
-        hint = f"dead letters wait; if the group belongs to a redrive, run `{redrive}`; otherwise {hint}"
+        redrive = Command(t"record copy {topic} --to-origin --group {backlog.group}")
+        hint = f"dead letters wait; if the group belongs to a redrive, run {redrive}; otherwise {hint}"
     return cause(
         "group-stopped",
         "warning" if (is_written or backlog.has_quit) and is_lasting else "info",

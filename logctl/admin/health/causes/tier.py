@@ -38,6 +38,7 @@ from logctl.admin.topics.tier_status import (
 )
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.tier.names import METADATA_TOPIC, URL_SETTING
 
@@ -254,8 +255,8 @@ def _replica_findings(status: TierStatus, topics: Mapping[str, Topic]) -> Iterat
             safest = max(factors, key=factors.__getitem__)
             rest = f": {METADATA_TOPIC} has {least} per partition, while the tiered topic {safest} has {wanted}"
             found = _finding(_FEW_REPLICAS, f"topic {METADATA_TOPIC}", rest)
-            command = f"logctl topic alter {METADATA_TOPIC} --replication-factor {wanted}"
-            yield found._replace(hint=f"run `{command}` to {found.hint}", wanted_replicas=wanted)
+            command = Command(t"topic alter {METADATA_TOPIC} --replication-factor {wanted}")
+            yield found._replace(hint=f"run {command} to {found.hint}", wanted_replicas=wanted)
 
 
 def tier_causes(unexplained: Unexplained) -> Iterator[Cause]:

@@ -6,14 +6,13 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.health.causes.model import UNCHECKED_MARK, positional
 from logctl.admin.health.notifications.problems import LAG_KINDS, ProblemEvent, offers_skip, problem_key, stalled_record
 from logctl.admin.health.notifications.reminders import Reminder
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import iso_time
 from logctl.admin.listings.wording import counted
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 
 _DETAILED: Final = 5
 _NAMED: Final = 50
@@ -69,7 +68,7 @@ def notification_of(events: Sequence[Update], open_count: int, cluster: str, tar
     remaining = counted(open_count, "open problem") if open_count else "all clear: every announced problem has ended"
     footer = [remaining]
     if not all(map(_is_unlisted_lag, ordered)):
-        footer.append(f"show the present state: {command_for(target, 'logctl cluster health')}")
+        footer.append(f"show the present state: {Command('cluster health', target).line}")
     return Notification(
         "success" if first.transition == "ended" else level,
         neutral(f"{cluster}{count}: {_heading(first)}"),
@@ -127,8 +126,8 @@ def _details(event: Update, target: ClusterTarget, *, is_brief: bool) -> Iterato
     yield _figures(event, is_brief=is_brief)
     if _is_unlisted_lag(event):
         yield "this watch saw the fault, and no recovery since; a new command may take a lasting lag for usual"
-        words = ["logctl", "group", "lag", *positional(cause["subject"].removeprefix("group "))]
-        yield f"show the group's lag: {command_for(target, shell_words.join(words))}"
+        group = positional(cause["subject"].removeprefix("group "))
+        yield f"show the group's lag: {Command(t'group lag {group}', target).line}"
     if event.transition in ("ended", "unseen"):
         return
     if not is_brief:

@@ -12,7 +12,6 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import GROUPS, Evidence
 from logctl.admin.health.causes.listing import HEALTH
 from logctl.admin.health.causes.mutes import with_mutes
-from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.admin.health.causes.unreachable import unreachable_cause
 from logctl.admin.health.notifications.delivery import NotificationSender
 from logctl.admin.health.notifications.endings import (
@@ -29,6 +28,7 @@ from logctl.admin.health.notifications.scope import WatchScope
 from logctl.admin.health.notifications.state_file import WatchStateFile
 from logctl.admin.listings.listing import View
 from logctl.client.deadline import Deadline, now_ms
+from logctl.common.advice import advising
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import EVERYTHING, pattern_findings
 from logctl.common.system.folders import state_home
@@ -102,7 +102,7 @@ class HealthNotifier:
         view = last.view if last else None
         cause = unreachable_cause(error, settings.addresses, view, is_routed=bool(settings.route_options))
         mutes = {name: mute for name, mute in last.mutes.items() if mute.until_ms > at_ms} if last else {}
-        causes = with_target_flags(with_mutes([cause], mutes), self._session.target)
+        causes = with_mutes([cause], mutes)
         return WatchRound(at_ms, self._interval_ms, causes, lambda problem: None)
 
 
@@ -120,7 +120,7 @@ def notifying(
     compose = partial(notification_of, cluster=_cluster_name(session), target=session.target)
     watch = " ".join([session.context or _addresses(session), *sorted(set(checks)), *scope.state_words])
     remind_ms = None if remind_s is None else max(1, round(remind_s * 1000))
-    with ExitStack() as stack:
+    with advising(session.target), ExitStack() as stack:
         senders = []
         for receiver in receivers_of(sources, session.ask):
             file = WatchStateFile(_folder() / f"{receiver.fingerprint(watch)}.json", session.front_end.warn)

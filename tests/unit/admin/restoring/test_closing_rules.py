@@ -8,7 +8,6 @@ from logctl.admin.acls.rules import Rule
 from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.health.causes.closed_topics import closed_topic_cause
-from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.journal import _error_entry
 from logctl.admin.restoring.denials import other_writers, temporary_rules
@@ -16,6 +15,7 @@ from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTING
 from logctl.admin.restoring.left_closed import ClosedTopic, with_stopped_plan
 from logctl.admin.restoring.other_producers import OtherProducer
 from logctl.admin.restoring.transaction import blocked_partitions
+from logctl.common.advice import advising
 from logctl.common.errors import Unsupported
 from logctl.wire.closed_topics import SEAL_SETTINGS
 
@@ -116,7 +116,8 @@ def test_giving_up_a_replacement_says_where_the_newest_records_are(replaces):
 
 def test_the_command_in_the_hint_names_the_cluster():
     topic = orders({**KEPT_SETTINGS, "message.timestamp.before.max.ms": INTERIM_TIMESTAMP_LIMIT})
-    [cause] = with_target_flags([cause_of(topic, [])], ClusterTarget(context="prod"))
+    with advising(ClusterTarget(context="prod")):
+        cause = cause_of(topic, [])
     assert "`logctl backup restore --topic orders --replace -C prod`" in cause["hint"]
 
 

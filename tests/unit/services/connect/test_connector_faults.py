@@ -13,8 +13,8 @@ from support.command_runner import run_command
 from support.fakes.scripted_http import scripted_http
 
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.health.causes.model import cause, read_remedy
-from logctl.admin.health.causes.remedy_flags import with_target_flags
+from logctl.admin.health.causes.model import read_remedy
+from logctl.common.advice import advising
 from logctl.local.services import LocalService, claimed_name, publish_service
 
 
@@ -177,8 +177,8 @@ def test_a_silent_worker_points_to_its_brokers():
 )
 def test_a_remedy_has_the_flags_that_its_command_takes(words, command):
     target = ClusterTarget(context="pl", properties=["a=b"], services={"registry": "http://r", "connect": "http://c"})
-    found = cause("service-down", "warning", "", "", "", remedies=[read_remedy("", words.split())])
-    assert with_target_flags([found], target)[0]["remedies"][0]["command"] == f"logctl {command}"
+    with advising(target):
+        assert read_remedy("", words.split())["command"] == f"logctl {command}"
 
 
 def test_a_null_setting_stays_until_it_is_unset_and_comes_back_with_undo(worker):
