@@ -46,6 +46,7 @@ from logctl.admin.changes.resource_kinds import plan_kinds
 from logctl.admin.changes.skipped import reporting_skipped, skipped_changes, without_skipped
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
+from logctl.admin.contexts.protection import backup_stores, only_backup_store
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.effects.assessment import as_assessed, assess
@@ -297,7 +298,7 @@ def _planned(operation: Operation, snapshot: Snapshot, session: Session) -> Plan
 
 def with_saved_deletions(plan: Plan, session: Session) -> Plan:
     """Return the plan in which records are saved before their deletion, if a backup store is configured."""
-    if session.connection_settings.backup_store is not None:
+    if backup_stores(session.target, session.connection_settings):
         for backup in hooks(lambda plugin: plugin.deletion_backup, DeletionBackup):
             plan = backup.amend_plan(plan, session)
     return plan
@@ -336,7 +337,8 @@ def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED
     record.refuse_unsettled("undone")
     refuse_left_settings(record, session)
     skipped = skipped_changes(record.plan(), session)
-    undo: Operation = UndoPlan(record.without(skipped), session.target, session.connection_settings.backup_store)
+    store = only_backup_store(session.target, session.connection_settings)
+    undo: Operation = UndoPlan(record.without(skipped), session.target, store)
     return plan_change(session, reporting_skipped(undo, skipped), origin._replace(undoes=record.plan_id))
 
 
@@ -468,8 +470,12 @@ def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardD
     default cluster."""
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
-    known = guard_inputs(session.guard, session.context, session.expected_cluster_id, answer)
-    return decide(plan, known._replace(rules=_checked_rules(session, plan), allowed=known.allowed | session.allowed))
+    rules = _checked_rules(session, plan)  # first: for a change of a service, this asks for the cluster's id
+    level, context, _ = session.cluster_guard(plan.cluster_id)
+    if session.expected_cluster_id not in (None, plan.cluster_id):
+        context = session.context  # the refusal is about this context's expectation
+    known = guard_inputs(level, context, session.expected_cluster_id, answer)
+    return decide(plan, known._replace(rules=rules, allowed=known.allowed | session.allowed))
 
 
 def check_rules(session: Session, plan: Plan, override_hint: str = "") -> None:

@@ -196,7 +196,8 @@ class Cluster:
         self.client = client
         self.warn_operator: Callable[[str], None] = lambda message: None
         self.progress: Callable[[], AbstractContextManager[Callable[[str], None]]] = lambda: nullcontext(lambda _: None)
-        self.is_read_only = False
+        self.forbids_changes: Callable[[], bool] = lambda: False
+        """Is called for `is_read_only`: the answer can depend on the cluster's id."""
         self.always_validates = False
         """For a mirror, which validates only the changes that it makes anyway (validation.py)."""
         self.skipped_validation = ""
@@ -219,6 +220,10 @@ class Cluster:
         self._entrance: Address | None = None
         self._whole: tuple[MetadataResponse, Metadata, dict[str, Any]] | None = None
         self._learnt: tuple[MetadataResponse, Metadata] | None = None
+
+    @property
+    def is_read_only(self) -> bool:
+        return self.forbids_changes()
 
     # -- asking ------------------------------------------------------------------------------------------------------
 
@@ -480,6 +485,7 @@ class Cluster:
         if is_whole:
             self._whole = response, learnt, self.derived
         self.cluster_id, self.controller_id, self.brokers, _ = learnt
+        self.client.expected_cluster.brokers = self.brokers
         for topic in response.topics:
             if topic.name is None:  # an unknown topic id
                 continue

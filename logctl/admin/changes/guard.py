@@ -253,7 +253,8 @@ def _forbidden(plan: Plan, inputs: GuardInputs) -> GuardDecision | None:
         return GuardDecision(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(inputs)} is read-only{known}",
-            "run `logctl context show` to see the context's guard (its protection against changes)",
+            f"run `logctl context show{f' {inputs.context}' if inputs.context else ''}` to see the context's guard "
+            "(its protection against changes)",
         )
     return None
 

@@ -18,10 +18,10 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.properties import Given
 from logctl.admin.contexts.property_names import ALIASES
+from logctl.admin.contexts.protection import MASK_PROPERTY, masking_contexts, masks_in
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, property_sources
 from logctl.security.secret_sources import expanded
 
-_MASKS: Final = "logctl.mask"
 _SCHEMA_FILES: Final = ("logctl.schema.location", "logctl.key.schema.location", "logctl.proto.path")
 
 
@@ -37,17 +37,36 @@ class RecordSettings(NamedTuple):
 
 
 def record_settings(target: ClusterTarget, connection_settings: ConnectionSettings) -> RecordSettings:
-    """Of the context in force, the file of --command-config and the flags, later ones over earlier ones. Raises
-    UsageError."""
+    """Of the context in force, the file of --command-config and the flags, later ones over earlier ones, with
+    the masks of the cluster's other contexts. Raises as `masking_contexts`."""
     of_saved, of_file, of_flags = property_sources(target, connection_settings.context)
-    earlier = dict.fromkeys(_settings(given) for given in (of_saved, of_saved + of_file) if _words(given, _MASKS))
+    for context in masking_contexts(target, connection_settings):
+        of_saved += masks_in(context)
+        if (cluster := connection_settings.session_cluster) is not None:
+            cluster.warn_operator(f"the masking rules of context {context.name} apply to this cluster")
+    earlier = dict.fromkeys(
+        _settings(given) for given in (of_saved, of_saved + of_file) if _words(given, MASK_PROPERTY)
+    )
     return _settings(of_saved + of_file + of_flags)._replace(overridden=tuple(earlier))
+
+
+def masks_origin(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:
+    """Return where the masking rules that apply are set, for a message; '' without rules. Raises as
+    `masking_contexts`."""
+    others = [f"context {context.name}" for context in masking_contexts(target, connection_settings)]
+    return ", ".join(filter(None, (own_masks_origin(target, connection_settings), *others)))
+
+
+def own_masks_origin(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:
+    """Return the same for only the context in force and the options, without a request. Raises UsageError."""
+    origins = (one.origin for one in _given(target, connection_settings) if _words([one], MASK_PROPERTY))
+    return ", ".join(dict.fromkeys(origins))
 
 
 def _settings(given: list[Given]) -> RecordSettings:
     values = {ALIASES.get(one.name, one.name): one.value for one in given}
     file, key_file, folders = (expanded(values.get(name, ""), name) for name in _SCHEMA_FILES)
-    return RecordSettings(_words(given, _MASKS), file, key_file, tuple(filter(None, folders.split(os.pathsep))))
+    return RecordSettings(_words(given, MASK_PROPERTY), file, key_file, tuple(filter(None, folders.split(os.pathsep))))
 
 
 def configured_partitioner(target: ClusterTarget, connection_settings: ConnectionSettings) -> str | None:

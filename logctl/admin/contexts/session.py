@@ -6,7 +6,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from functools import cache
+from functools import cache, partial
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.contexts.target import (
@@ -48,13 +48,21 @@ class FrontEnd(NamedTuple):
 SILENT: Final = FrontEnd()
 
 
+class ClusterGuard(NamedTuple):
+    """What is required before a change (none, confirm, type-name or read-only), and the context that requires it."""
+
+    level: str
+    context: str | None
+    colour: str | None
+
+
 class Session(NamedTuple):
     """A cluster with its services, the deadline, and the timeout for later deadlines. Reads, observers and actions all
     get a session.
 
     `services`: the clients that were opened so far (services.py), by name; the end of the session closes them.
-    `context`: the name of the context in force, None without one; `guard`: what it requires before a change (none,
-    confirm, type-name or read-only); `expected_cluster_id`: the cluster it was made for. `target` has the flags,
+    `context`: the name of the context in force, None without one; `guard`: that context's own, while `cluster_guard`
+    decides about changes; `expected_cluster_id`: the cluster it was made for. `target` has the flags,
     `connection_settings` the connection made from them. `watched`: the command repeats its listing (--watch).
     `on_terminal`: a person reads the listing, as a table. `shows_details`: the output has room for the optional details
     of a nested listing, which CSV and a table for scripts have not. `has_chosen_timeout`: the operator gave --timeout.
@@ -87,16 +95,26 @@ class Session(NamedTuple):
         with advising(target), open_session(target, self.deadline.left_s, self.front_end) as other:
             yield other
 
+    def cluster_guard(self, cluster_id: str | None = None) -> ClusterGuard:
+        """Return the highest guard that applies to the cluster, without a request. Raises UsageError for a broken
+        contexts file."""
+        from logctl.admin.contexts.contexts import GUARDS
+        from logctl.admin.contexts.protection import guarding_context
+
+        other = guarding_context(self.target, self.connection_settings, cluster_id)
+        if other is not None and GUARDS.index(other.guard) > GUARDS.index(self.guard):
+            return ClusterGuard(other.guard, other.name, other.colour)
+        own = self.connection_settings.context
+        return ClusterGuard(self.guard, self.context, own.colour if own is not None else None)
+
     @property
     def label(self) -> str:
-        """The name of the context for a prompt on stderr, in its colour on a terminal that may be coloured; empty
-        without a context. Control characters are the colour's alone: names of contexts cannot hold any."""
-        if self.context is None:
-            return ""
-        colour = self.connection_settings.context.colour if self.connection_settings.context is not None else None
-        if colour is None or not sys.stderr.isatty() or os.environ.get("NO_COLOR"):
-            return self.context
-        return f"\x1b[1;{_COLOURS[colour]}m{self.context}\x1b[0m"
+        """The name of the guard's context for a prompt on stderr, in its colour on a terminal that may be coloured;
+        empty without a context. Control characters are the colour's alone: names of contexts cannot hold any."""
+        _, name, colour = self.cluster_guard()
+        if name is None or colour is None or not sys.stderr.isatty() or os.environ.get("NO_COLOR"):
+            return name or ""
+        return f"\x1b[1;{_COLOURS[colour]}m{name}\x1b[0m"
 
     def close_services(self) -> None:
         """Close the clients of services. The next use looks for each service again."""
@@ -129,6 +147,12 @@ def open_session(
     return session_with(found, target, timeout_s, front_end)
 
 
+def _forbids_changes(target: ClusterTarget, found: ConnectionSettings) -> bool:
+    from logctl.admin.contexts.protection import is_read_only
+
+    return is_read_only_shell() or is_read_only(target, found)
+
+
 @contextmanager
 def session_with(
     found: ConnectionSettings,
@@ -144,7 +168,8 @@ def session_with(
         client.on_throttle = front_end.on_throttle
         cluster, deadline = Cluster(client), Deadline(timeout_s, clock_s)
         cluster.warn_operator = cache(front_end.warn)  # each warning once
-        cluster.is_read_only = is_read_only_shell() or (context is not None and context.guard == "read-only")
+        found = found._replace(session_cluster=cluster)
+        cluster.forbids_changes = partial(_forbids_changes, target, found)
         cluster.progress = front_end.progress
         session = Session(
             cluster, deadline, timeout_s, {}, target=target, connection_settings=found, front_end=front_end

@@ -7,7 +7,7 @@ The address, from the first that names one:
 
 A context that was named holds (properties, guard, expected cluster) even when something before it names the address.
 The current context holds only when nothing else names a cluster. Properties: the context's file, the context's own,
---command-config, -X, each over those before it.
+--command-config, -X, each over those before it. Other contexts can protect the cluster too (protection.py).
 
 Unless -b or -X names the address, the brokers of the context's inventory are tried after the bootstrap servers. They
 count only if they report the context's cluster id, so a context without that id uses them only if it has no other
@@ -31,6 +31,7 @@ from logctl.common.system.posix_only import NO_CLUSTER_HINT
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context
     from logctl.admin.contexts.properties import Given
+    from logctl.client.routing import Cluster
     from logctl.security.channel import Access
     from logctl.security.secret_sources import Ask
     from logctl.security.secrets import Secret
@@ -112,6 +113,21 @@ def chosen_target(
     )
 
 
+def selected_cluster(target: ClusterTarget) -> ClusterTarget | None:
+    """Return the address or the context of the cluster that a command with this target would use, without a connection
+    or a prompt; None if nothing selects a cluster. Raises UsageError."""
+    from logctl.admin.contexts.contexts import load
+    from logctl.local.local_nodes import default_address
+
+    _, file, flags = property_sources(target, None)
+    if address := target.bootstrap or address_in(flags) or (not target.context and address_in(file)):
+        return ClusterTarget(address, target.context)
+    if context := target.context or load().current:
+        return ClusterTarget(context=context)
+    local = default_address()
+    return ClusterTarget(str(Address(*local))) if local else None
+
+
 def recorded_target(given: ClusterTarget, record: RecordedCluster) -> ClusterTarget:
     """Return the cluster that the flags name, or else the cluster of a recorded change or playbook run."""
     if given.bootstrap is not None or given.context is not None:
@@ -141,7 +157,9 @@ class ConnectionSettings(NamedTuple):
     `is_default`: nothing named a cluster, so this is the current context or the local node. `uses_inventory`: the
     brokers of the context's inventory are tried too. `is_inventory_only`: `addresses` come from the inventory.
     `expected_cluster` keeps all clients of these settings to the cluster that answers first. `named_store`: the value
-    of LOGCTL_BACKUP_STORE, if that variable is set and applies to this cluster."""
+    of LOGCTL_BACKUP_STORE, if that variable is set and applies to this cluster. `skips_backups`: deletions save
+    nothing. `replaces_address`: an option names the address in place of the context. `session_cluster`: the cluster of
+    the session that has these settings."""
 
     addresses: Sequence[Address]
     client_id: str = "logctl"
@@ -154,13 +172,9 @@ class ConnectionSettings(NamedTuple):
     is_inventory_only: bool = False
     expected_cluster: ExpectedCluster | None = None
     named_store: str | None = None
-
-    @property
-    def backup_store(self) -> str | None:
-        """Return the backup store of the variable, or else of the context. An empty variable gives ''."""
-        if self.named_store is not None:
-            return self.named_store
-        return (self.context and self.context.backup_store) or None
+    skips_backups: bool = False
+    replaces_address: bool = False
+    session_cluster: Cluster | None = None
 
     @property
     def route_options(self) -> str:
@@ -274,10 +288,12 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
             warnings.append(f"{BOOTSTRAP_VARIABLE}={named} replaces the address of context {context.name}")
     known = properties.assemble([*given, *file, *flags], ask, [*more_warnings, *warnings], named or "")
     addresses = parse_addresses(known.bootstrap_servers) if known.bootstrap_servers else []
-    is_listed = context is not None and bool(context.nodes) and not (target.bootstrap or address_in(flags))
+    replaces_address = bool(target.bootstrap or address_in(flags))
+    is_listed = context is not None and bool(context.nodes) and not replaces_address
     settings = ConnectionSettings(
         addresses, known.client_id, known.access(), context, known.protocol, known.warnings, is_default
     )
+    settings = settings._replace(replaces_address=replaces_address or bool(not named and address_in(file)))
     if context is not None and is_listed and not addresses:
         from logctl.admin.contexts.inventory_addresses import client_addresses
 

@@ -117,8 +117,8 @@ def check_other_guard(source: Session, group: str) -> None:
     from logctl.admin.rules.rules_file import broken_protections
 
     title = f"commit offsets for group {group} in the source's cluster"
-    if source.guard == "read-only":
-        raise Declined(f"cannot {title}: context {source.context} is read-only", "omit --group")
+    if (guard := source.cluster_guard()).level == "read-only":
+        raise Declined(f"cannot {title}: context {guard.context} is read-only", "omit --group")
     plan = Plan(title, cluster_id=source.cluster.cluster_id)
     effects = [Effect(resource=Resource("group", group))]
     if refusal := rules_refusal(plan, rules_check(source, plan, lambda rules: broken_protections(rules, effects))):

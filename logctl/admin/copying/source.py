@@ -34,7 +34,7 @@ def source_session(session: Session, cluster: str | None) -> Iterator[Session]:
     """Open the source's session. Within one cluster it shares the connections, but has its own metadata."""
     if cluster is None:
         own = Cluster(session.cluster.client)
-        own.warn_operator, own.is_read_only = session.cluster.warn_operator, session.cluster.is_read_only
+        own.warn_operator, own.forbids_changes = session.cluster.warn_operator, session.cluster.forbids_changes
         yield session._replace(cluster=own)
         return
     target = mirror_side(cluster).overriding(session.target.override_rules)

@@ -480,7 +480,8 @@ class PlaybookRun:
             remaining = (entry for entry in run.plan.consequences if entry.source is Source.ESTIMATE)
             yield from (PlaybookWarns(key, entry.sentence) for entry in remaining)
             return UNCHANGED
-        answer = Confirmation(True, name_of(run.plan, self._session.context), allowed=self._allowed_for(run, key))
+        name = name_of(run.plan, self._session.cluster_guard(run.plan.cluster_id).context)
+        answer = Confirmation(True, name, allowed=self._allowed_for(run, key))
         self._lock.take()
         self._changed = True
         events = run.events(answer)

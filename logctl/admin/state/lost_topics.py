@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from logctl.admin.changes.consequence import Consequence, Urgency, warning
 from logctl.admin.changes.drift import Difference
+from logctl.admin.contexts.protection import only_backup_store
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE
 from logctl.admin.contexts.target_flags import command_for
@@ -28,11 +29,12 @@ def recreation_warnings(drift: Sequence[Difference], session: Session) -> Iterat
 
 
 def _store_clause(session: Session) -> str:
-    return "" if session.connection_settings.backup_store else f", with the store in {BACKUP_STORE_VARIABLE}"
+    store = only_backup_store(session.target, session.connection_settings)
+    return "" if store else f", with the store in {BACKUP_STORE_VARIABLE}"
 
 
 def _replacement(session: Session, name: str) -> str:
     """Return the quoted restore command. Only the operator's own store is named, because a journal can be forged."""
-    store = session.connection_settings.backup_store
+    store = only_backup_store(session.target, session.connection_settings)
     options = shell_words.join([*(("--store", store) if store else ()), "--topic", name, "--replace"])
     return f"`{command_for(session.target, f'logctl backup restore {options}')}`"

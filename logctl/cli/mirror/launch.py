@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import typer
 
-from logctl.admin.contexts.record_settings import record_settings
+from logctl.admin.contexts.record_settings import masks_origin, own_masks_origin
 from logctl.admin.contexts.services import service_settings
 from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.contexts.target import mirror_side
@@ -21,7 +21,15 @@ from logctl.cli.service.run_command import PreparedService, ServiceCall, Service
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import Declined, LogctlError, OperationFailed, PartialFailure, UsageError
+from logctl.common.errors import (
+    DeadlineExceeded,
+    Declined,
+    LogctlError,
+    OperationFailed,
+    PartialFailure,
+    Unreachable,
+    UsageError,
+)
 from logctl.common.patterns import is_pattern
 from logctl.common.regex_spelling import looks_like_regex
 from logctl.services.mirror.model.account import SourceAccount
@@ -57,6 +65,7 @@ def prepare_mirror(
     target = _resolve(launch, options, "to", "target", writes=dry_run_form is None)
     requested = requested_definition(options, source.target.context, target.target.context)
     if dry_run_form is not None:
+        _check_masks(source, target)
         _show_dry_run(source, target, requested, dry_run_form, launch.timeout_s)
         raise typer.Exit
     if once:
@@ -69,6 +78,7 @@ def prepare_mirror(
     def main(service: Service) -> None:
         from logctl.services.mirror.server.supervisor import copy_once, serve
 
+        service.check_cluster_with(partial(_check_masks, source, target))
         with _sessions(source, target) as for_schemas, _sessions(source, target) as for_account:
             for_schemas[1].cluster.warn_operator = cache(partial(service.log, "warning"))
             schemas, read_account = _RegistrySchemas(*for_schemas), partial(_read_account, *for_account)
@@ -91,12 +101,24 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
         raise UsageError(f"--{side}-registry requires --schemas")
     call = launch.call(mirror_side(options[name])._replace(services={REGISTRY.name: registry or ""}), writes=writes)
     service_settings(REGISTRY, call.target, call.connection_settings)  # refuses an invalid URL
-    if record_settings(call.target, call.connection_settings).masks:
+    _refuse_masks(side, own_masks_origin(call.target, call.connection_settings))
+    return call
+
+
+def _check_masks(source: ServiceCall, target: ServiceCall) -> None:
+    """Raise Declined if any context's masks apply to a side. A mirror must start while its source is down."""
+    for side, call in (("target", target), ("source", source)):
+        with suppress(DeadlineExceeded, Unreachable):
+            _refuse_masks(side, masks_origin(call.target, call.connection_settings))
+
+
+def _refuse_masks(side: str, origin: str) -> None:
+    if origin:
         raise Declined(
-            f"the mirror cannot run: masking rules apply to the {side} cluster, but a mirror copies records unmasked",
+            f"the mirror cannot run: masking rules apply to the {side} cluster ({origin}), but a mirror copies records "
+            "unmasked",
             "run the mirror with contexts (saved cluster connections) that set no masking rules (property logctl.mask)",
         )
-    return call
 
 
 def _check_without_source(requested: MirrorDefinition) -> None:

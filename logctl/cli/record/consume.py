@@ -295,7 +295,7 @@ def consume_command(
 
 def _consume(session: Session, given: SimpleNamespace) -> int | None:
     """`given` has the parameters of the command."""
-    from logctl.cli.record.output import read_records
+    from logctl.cli.record.output import metadata_for_masks, read_records
     from logctl.cli.record.topic_choice import chosen_topics
     from logctl.cli.record.unused_options import warn_of_consume_options
 
@@ -314,6 +314,8 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     flags = {part: flag.value for part, flag in (("key", given.key_form), ("value", given.value_form)) if flag}
     reading = schema.SchemaReading.of(session, given.key_file, given.schema_file, given.proto_path, given.avro_json)
     decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
+    topics = chosen_topics(session, names, given.include)
+    metadata = metadata_for_masks(session, topics.names)
     selection = _selection(session, given, flags, decoded, reading)
     printed = _printed(form, _shape(given), given.formatter, _without_auto(flags), given.null_value, is_shared)
     idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
@@ -321,7 +323,6 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     options = _options(session, span, partitions, at_most, given.isolation, given.follow, idle)
     _note_times(session, given, options)
     options = _with_offsets(options, given.offsets, given.group)
-    topics = chosen_topics(session, names, given.include)
     if selection is not None:
         from logctl.admin.records.masked_record import reversibly
         from logctl.cli.record.decoded import ReportedSelection
@@ -333,7 +334,7 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
         printed = printed._replace(decoding=decoding, span=_span_text(given, options), stop_remark=remark)
         if selection.reading.masked is not None:
             printed = printed._replace(write=reversibly(printed.write))
-    options = options._replace(wants_topic=topics.matches)
+    options = options._replace(wants_topic=topics.matches, metadata=metadata)
     is_export = form in (RecordForm.JSON, RecordForm.CSV) and given.shape is None and not given.formatter
     printed = printed._replace(is_newest=given.newest is not None, is_export=is_export)
     warn_of_consume_options(given, typed, _shape(given))

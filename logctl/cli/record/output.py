@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.contexts.protection import masking_contexts, masks_need_metadata
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.listings.units import count_text, rate_count_text
@@ -25,6 +26,7 @@ from logctl.common.errors import LogctlError, UsageError
 if TYPE_CHECKING:
     from logctl.admin.records.masks import Masked
     from logctl.cli.record.decoded import ReportedSelection
+    from logctl.client.routing import Metadata
 
 _SETTINGS_S: Final = 2.0
 
@@ -49,8 +51,22 @@ def _has_properties(session: Session) -> bool:
     return session.context is not None or bool(session.target.command_config or session.target.properties)
 
 
+def metadata_for_masks(session: Session, topics: Sequence[str]) -> Metadata | None:
+    """Return the topics' metadata if the masks depend on the cluster's id, so that one request serves masks and
+    consumer."""
+    if not masks_need_metadata(session.target, session.connection_settings):
+        return None
+    return session.cluster.refresh(session.deadline, dict.fromkeys(topics))
+
+
+def _has_cluster_masks(session: Session) -> bool:
+    return bool(masking_contexts(session.target, session.connection_settings))
+
+
 def has_settings(session: Session) -> bool:
-    """Whether the context or the flags set masks or formats. Raises UsageError."""
+    """Whether the contexts or the flags set masks or formats. Raises as `masking_contexts`."""
+    if _has_cluster_masks(session):
+        return True
     if not _has_properties(session):
         return False
     from logctl.admin.contexts.record_settings import listed_words
@@ -60,8 +76,8 @@ def has_settings(session: Session) -> bool:
 
 
 def masked(session: Session) -> Masked | None:
-    """The masking rules of the context, the file of --command-config and the flags. Raises UsageError."""
-    if not _has_properties(session):
+    """The masking rules of the contexts, the file of --command-config and the flags. Raises as `masking_contexts`."""
+    if not (_has_properties(session) or _has_cluster_masks(session)):
         return None
     from logctl.admin.contexts.record_settings import record_settings
     from logctl.admin.records.record_view import record_view

@@ -216,9 +216,7 @@ def _made(session: Session, partitions: int, replication_factor: int | None, kee
     flags = ChangeFlags(yes=True, confirmed=name)
     if not keep and (has_rules_topic(session) or rules_files(session, session.cluster.cluster_id)):
         session = session.overriding("the temporary topic of `logctl record perf`")
-    settings = session.connection_settings._replace(named_store=None)  # generated records need no backup
-    if settings.context is not None:
-        settings = settings._replace(context=settings.context._replace(backup_store=None))
+    settings = session.connection_settings._replace(skips_backups=True)  # generated records need no backup
     session = session._replace(connection_settings=settings)
     change(session, CreateTopic(name, partitions, replication_factor), flags)
     try:

@@ -29,9 +29,10 @@ from logctl.common.errors import Declined, LogctlError, UsageError
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from logctl.admin.contexts.contexts import Context
     from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
     from logctl.security.secrets import Secret
-    from logctl.services.runtime.process import ServiceMain, ServiceSetup
+    from logctl.services.runtime.process import Service, ServiceMain, ServiceSetup
 
 Host = Annotated[
     str,
@@ -110,12 +111,14 @@ _NOT_REPEATED: Final = ("detach", "systemd_unit", "timeout", "announce", "again"
 
 
 class ServiceCall(NamedTuple):
-    """The cluster that the options name. `ask` reads a secret that must be typed. `timeout_s`: for a dry run."""
+    """The cluster that the options name. `ask` reads a secret that must be typed. `timeout_s`: for a dry run.
+    `writes`: the service writes to the cluster."""
 
     target: ClusterTarget
     connection_settings: ConnectionSettings
     ask: Callable[[str], str]
     timeout_s: float = 60.0
+    writes: bool = False
 
 
 class ServiceLaunch(NamedTuple):
@@ -183,13 +186,17 @@ _Prepare = Callable[[Callable[[str], str]], PreparedService]
 
 
 def _run(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
+    def guarded(ask: Callable[[str], str]) -> PreparedService:
+        call, main = prepare(ask)
+        return call, _with_guard(call, main)
+
     _check(common)
     if common["announce"] is not None:
-        _run_detached(kind, common, prepare)
+        _run_detached(kind, common, guarded)
     elif common["systemd_unit"]:
         _print_unit(kind, common, prepare)
     else:
-        _start(kind, common, prepare)
+        _start(kind, common, guarded)
 
 
 def _check(common: dict[str, Any]) -> None:
@@ -245,12 +252,28 @@ def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> Ser
         warn(warning)
     if writes and found.is_default:
         refuse_empty_variables("start a service that writes to the cluster")
-    if writes and found.context is not None and found.context.guard == "read-only":
+    if writes:
+        _refuse_read_only(found.context)
+    return ServiceCall(target, found, ask, writes=writes)
+
+
+def _refuse_read_only(context: Context | None) -> None:
+    if context is not None and context.guard == "read-only":
         raise Declined(
-            f"context {found.context.name} is read-only, and this service writes to the cluster",
+            f"context {context.name} is read-only, and this service writes to the cluster",
             "run the service with a context that is not read-only",
         )
-    return ServiceCall(target, found, ask)
+
+
+def _with_guard(call: ServiceCall, main: ServiceMain) -> ServiceMain:
+    """Return `main` with a check of the cluster's guard, which is known only when the cluster has answered."""
+    from logctl.admin.contexts.protection import guarding_context
+
+    def guarded(service: Service) -> None:
+        service.check_cluster_with(lambda: _refuse_read_only(guarding_context(call.target, call.connection_settings)))
+        main(service)
+
+    return guarded if call.writes else main
 
 
 def _setup(kind: str, common: dict[str, Any], call: ServiceCall, data: str | None = None) -> ServiceSetup:

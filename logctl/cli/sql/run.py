@@ -69,6 +69,7 @@ def run_command(
       logctl sql run --detach
       logctl sql run -C prod --state-dir /var/lib/logctl-sql --memory 2GiB
     """
+    from logctl.admin.contexts.record_settings import masks_origin, own_masks_origin
     from logctl.admin.contexts.services import service_settings
     from logctl.common.system import folders
     from logctl.services.registry.plugin import REGISTRY
@@ -82,7 +83,7 @@ def run_command(
         raise UsageError("--session-timeout must be between 1s and 30m")
     if state_dir == "":
         raise UsageError("--state-dir must name a folder")
-    _refuse_masks(call)
+    _refuse_masks(own_masks_origin(call.target, call.connection_settings))
     idle_s = None if idle_after is None else parse_timeout_s(idle_after)
     folder = folders.state_home() / "sql" if state_dir is None else Path(state_dir).absolute()
     service_settings(REGISTRY, call.target, call.connection_settings)  # refuses an invalid URL
@@ -92,19 +93,18 @@ def run_command(
         from logctl.services.sql.server.supervisor import SqlServiceSettings, serve
         from logctl.services.sql.server.worker import QuerySettings
 
+        service.check_cluster_with(lambda: _refuse_masks(masks_origin(call.target, call.connection_settings)))
         queries = QuerySettings(lambda: _schemas(call), int(memory_bytes), StepLimits(idle_s=idle_s))
         serve(service, SqlServiceSettings(folder, session_timeout_s, queries))
 
     return main
 
 
-def _refuse_masks(call: ServiceCall) -> None:
-    from logctl.admin.contexts.record_settings import record_settings
-
-    if record_settings(call.target, call.connection_settings).masks:
+def _refuse_masks(origin: str) -> None:
+    if origin:
         raise Declined(
-            "the SQL service cannot run: masking rules (property logctl.mask) apply to this cluster, but the service "
-            "copies records unmasked into the output topics of its queries",
+            f"the SQL service cannot run: masking rules (property logctl.mask) apply to this cluster ({origin}), but "
+            "the service copies records unmasked into the output topics of its queries",
             "run the SQL service with a context (saved cluster connection) that does not set logctl.mask",
         )
 

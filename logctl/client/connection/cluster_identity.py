@@ -11,11 +11,15 @@ check, which costs a round trip only where a change is the first request of a co
 from __future__ import annotations
 
 import threading
-from typing import Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import Unreachable
 from logctl.wire.api import API
 from logctl.wire.schema import Message
+
+if TYPE_CHECKING:
+    from logctl.client.routing import ClusterBroker
 
 _READS: Final = ("List", "Fetch", "OffsetF", "Metadata", "ApiVersions")
 """Prefixes of API names. FindCoordinator is missing because it can create the coordinators' topic."""
@@ -27,10 +31,12 @@ class OtherCluster(Unreachable):
 
 class ExpectedCluster:
     """The cluster that connections must belong to; clients of several threads may share this object. Without
-    `cluster_id`, the first id that is reported becomes the expected id. `name` is for messages."""
+    `cluster_id`, the first id that is reported becomes the expected id. `name` is for messages. `brokers`: those of
+    the latest metadata that any of the clients has received."""
 
     def __init__(self, name: str = "the bootstrap broker's cluster", cluster_id: str | None = None) -> None:
         self.cluster_id = cluster_id
+        self.brokers: Mapping[int, ClusterBroker] = {}
         self._name = name
         self._lock = threading.Lock()
 

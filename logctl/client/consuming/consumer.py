@@ -29,7 +29,7 @@ from logctl.client.consuming.time_search import resolve
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, is_internal, unknown_topics
 from logctl.client.positions import BEGINNING, END, Position, PositionKind, Range, TopicPartition, ranges
-from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
+from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Metadata, refusal
 from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.common.times import seconds_hint
@@ -63,6 +63,8 @@ class ConsumeOptions(NamedTuple):
     """In place of `prepare`, where the topic matters."""
     prefilter_in: Callable[[str], Prefilter | None] | None = None
     """Returns a topic's prefilter, which sees the stored records and must flag all that `keep` needs to see."""
+    metadata: Metadata | None = None
+    """A fresh answer about exactly the topics, which replaces the consumer's first request."""
 
 
 class Delivered(NamedTuple):
@@ -92,6 +94,7 @@ class Consumer(SpanReader):
         self.waits_for_partitions = False
         """Go on without a partition: some may come."""
         self._options = options
+        self._first_metadata = options.metadata
         self._is_assigned = False
         self._first_partitions: set[TopicPartition] = set()
         self._metadata_age = Deadline(METADATA_MAX_AGE_S)
@@ -184,7 +187,8 @@ class Consumer(SpanReader):
 
     def partitions(self, deadline: Deadline) -> list[TopicPartition]:
         """The partitions of the topics, those that the options name. Raises as `open`."""
-        counts = partition_counts(self._cluster, self.topics, deadline)
+        metadata, self._first_metadata = self._first_metadata, None
+        counts = partition_counts(self._cluster, self.topics, deadline, metadata)
         partitions = [partition for topic, count in counts.items() for partition in self._chosen(topic, count)]
         self._first_partitions = set(partitions)
         return partitions
@@ -302,9 +306,11 @@ class Consumer(SpanReader):
         self._find_new_partitions()
 
 
-def partition_counts(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> dict[str, int]:
+def partition_counts(
+    cluster: Cluster, topics: Sequence[str], deadline: Deadline, metadata: Metadata | None = None
+) -> dict[str, int]:
     """Returns the number of partitions of each topic. Raises OperationFailed, with near names, for unknown topics."""
-    described = cluster.refresh(deadline, topics).topics
+    described = (metadata or cluster.refresh(deadline, topics)).topics
     if missing := [topic.name for topic in described if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION]:
         raise unknown_topics(missing, [topic.name for topic in cluster.refresh(deadline, None).topics])
     for topic in described:

@@ -85,6 +85,7 @@ class Service:
         self.metrics_password = setup.metrics_password
         self.metrics: ServiceMetrics | None = None
         self._setup = setup
+        self._cluster_checks: list[Callable[[], None]] = []
         self._log = log
         self._lock = threading.RLock()
         self._lifetime = Deadline(float("inf"))
@@ -142,7 +143,15 @@ class Service:
                 f"but {self._setup.bootstrap} is cluster {cluster_id}",
                 f"check that the bootstrap address and the context both refer to cluster {expected}",
             )
+        while self._cluster_checks:
+            self._cluster_checks.pop(0)()
         self._describe(cluster_id=cluster_id)
+
+    def check_cluster_with(self, check: Callable[[], None]) -> None:
+        """Have `check` called when the cluster first answers; it raises Declined to end the service. The services of
+        a data folder are part of its cluster, and are not checked."""
+        if self._setup.data is None:
+            self._cluster_checks.append(check)
 
     def identify(self, identity: str, topics: Mapping[str, str]) -> None:
         """Set these fields of `LocalService`, before the cluster is contacted."""

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.guard import READ_ONLY
+from logctl.admin.contexts.protection import guarding_context
 from logctl.admin.contexts.session import SILENT, FrontEnd, Session, session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, is_read_only_shell
 from logctl.common.advice import Command, advising
+from logctl.common.errors import UsageError
 from logctl.common.system import shell_words
 
 _SERVICE_PROPERTIES: Final = {"connect.url": "connect", "schema.registry.url": "registry"}
@@ -41,8 +43,10 @@ class ShownCluster(NamedTuple):
     @property
     def guarded(self) -> bool:
         """Whether a name is to be typed before a risky change."""
-        context = self.connection_settings.context
-        return context is not None and context.guard == "type-name"
+        with suppress(UsageError):
+            context = guarding_context(self.target, self.connection_settings)
+            return context is not None and context.guard == "type-name"
+        return False
 
     @property
     def refusal(self) -> str:
@@ -51,7 +55,10 @@ class ShownCluster(NamedTuple):
             return "the dashboard was started with --read-only"
         if is_read_only_shell():
             return "LOGCTL_READ_ONLY=1 refuses every change"
-        context = self.connection_settings.context
+        try:
+            context = guarding_context(self.target, self.connection_settings)
+        except UsageError as error:
+            return error.message
         if context is not None and context.guard == READ_ONLY:
             return f"context {context.name} is read-only"
         return ""
@@ -86,5 +93,6 @@ class ShownCluster(NamedTuple):
         """A session of its own, for one thread."""
         timeout_s = timeout_s or self.timeout_s
         with advising(self), session_with(self.connection_settings, self.target, timeout_s, front_end) as session:
-            session.cluster.is_read_only |= self.read_only
+            if self.read_only:
+                session.cluster.forbids_changes = lambda: True
             yield session._replace(guard=READ_ONLY) if self.read_only else session

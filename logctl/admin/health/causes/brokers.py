@@ -241,7 +241,7 @@ def _fenced_hint(evidence: Evidence, node_id: int) -> str:
         return (
             "the node runs, but does not follow this recovered quorum. If the node was recovered with another "
             "--survivor, the node belongs to a second cluster with the same id: stop all nodes, and run "
-            f"`logctl cluster quorum-recover --config FILE --survivor NODE` with the same NODE on every machine. "
+            f"{Command('cluster quorum-recover --config FILE --survivor NODE')} with the same NODE on every machine. "
             "Otherwise read the node's log"
         )
     return "the node runs, but the controller has fenced its broker: read the node's log for the reason"

@@ -9,6 +9,7 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.resource_kinds import AddedConsequences
+from logctl.admin.contexts.protection import backup_stores
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted, join_names
@@ -19,12 +20,15 @@ _POINTS_SHOWN: Final = 20
 
 
 def backups_of_erased_key(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the points in the configured backup store that have the topic, with the commands that remove the values.
+    """Yield the points in the configured backup stores that have the topic, with the commands that remove the values.
     A point reuses the records of the point before it, so deleting these points is not enough."""
+    for url in filter(None, backup_stores(session.target, session.connection_settings)):
+        yield from _points_in(url, plan, session)
+
+
+def _points_in(url: str, plan: Plan, session: Session) -> Iterator[Consequence]:
     topic = plan.steps[0].arguments["topic"]
-    if not session.connection_settings.backup_store:
-        return
-    location = StoreOptions().locate(session)
+    location = StoreOptions(url).locate(session)
     store = open_backups(location, session)
     points, damaged = store.points()
     holders = [point for point in points if topic in point["topics"]]

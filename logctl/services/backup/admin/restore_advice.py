@@ -9,6 +9,7 @@ from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Topic
 from logctl.admin.configs.closing_marker import unmarked
+from logctl.admin.contexts.protection import only_backup_store
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.contexts.target_flags import command_for, with_commands_for
@@ -52,7 +53,8 @@ def bare_restore_command(
 def store_arguments(session: Session, store: StoreLocation) -> dict[str, object]:
     """Return the arguments by which a printed command names the store. The context's store needs none."""
     settings = session.connection_settings
-    of_context = settings.backup_store if settings.named_store is None else None  # another shell lacks the variable
+    is_of_variable = settings.named_store is not None  # another shell lacks the variable
+    of_context = None if is_of_variable else only_backup_store(session.target, settings)
     is_default = of_context and url_of(of_context) == store["url"]
     given = {"store": None if is_default else store["url"], "store_config": store["settings"]}
     return {name: value for name, value in given.items() if value}

@@ -197,9 +197,9 @@ def test_an_inherited_retention_that_would_delete_restored_records_is_raised(log
 
 
 def test_no_advice_offers_a_topic_that_was_saved_empty(logctl, save, tmp_path):
-    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
-    with_records = arguments(logctl, "backup restore -C saving --as @-copy")["source"]["base"]
+    with_records = arguments(logctl, f"backup restore --store {tmp_path} --as @-copy")["source"]["base"]
     recreate(logctl)
+    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
     deletion = logctl("topic delete @ -y -C saving -o json").json["id"]
     logctl("topic create @ --partitions 2")
     produce(logctl, "x")
@@ -211,8 +211,8 @@ def test_no_advice_offers_a_topic_that_was_saved_empty(logctl, save, tmp_path):
 
 @pytest.mark.parametrize("name", ["@", "@-other"])
 def test_a_backup_is_silent_after_the_undo_of_an_empty_topics_deletion(logctl, save, tmp_path, name):
-    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
     logctl("topic delete @ -y")
+    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
     logctl(f"topic create {name} --partitions 2")
     logctl(f"topic delete {name} -y -C saving")
     logctl("audit undo last -y -C saving")

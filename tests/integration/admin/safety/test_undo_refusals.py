@@ -38,7 +38,8 @@ def test_temporary_settings_of_a_killed_change_are_not_passed_over(logctl, tmp_p
     monkeypatch.setattr(cleaner_settings, "_wait_for_cleaner", lambda *_: ())
     if is_sealed:
         monkeypatch.setattr("logctl.admin.restoring.closing.honour_closed_topics", lambda *_: False)
-    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
+    if "saving" in line:
+        logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
     logctl("config set --topic @ -y " + " ".join(map("=".join, OWN.items())))
     logctl.write("abc")
     with pytest.raises(Crash):

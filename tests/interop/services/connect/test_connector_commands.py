@@ -198,6 +198,7 @@ def test_guards_and_plans_hold_for_connectors(logctl, worker, tmp_path):
     assert run_command(*add).code == 0
     for words in (["resume", "guarded"], ["restart", "--failed", "--watch"]):
         assert "is read-only" in run_command("connector", *words, "-C", "prod").err
+    assert run_command("context", "remove", "prod").code == 0
     elsewhere = plan.replace(worker.url.encode(), b"http://other:8083")
     assert "was made for the service" in logctl("connector", "pause", "--plan", "-", "-y", stdin=elsewhere, code=2).err
     logctl("connector", "pause", "--plan", "-", "-y", stdin=plan)

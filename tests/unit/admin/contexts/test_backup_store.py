@@ -3,6 +3,7 @@
 import pytest
 
 from logctl.admin.contexts.contexts import Context, update_contexts
+from logctl.admin.contexts.protection import only_backup_store
 from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget, resolve_connection
 
 
@@ -21,4 +22,5 @@ def test_the_variable_wins_over_the_context_except_for_a_second_cluster(monkeypa
     monkeypatch.delenv(BACKUP_STORE_VARIABLE, raising=False)
     if variable is not None:
         monkeypatch.setenv(BACKUP_STORE_VARIABLE, variable)
-    assert resolve_connection(ClusterTarget(context="site", **target)).backup_store == store
+    target = ClusterTarget(context="site", **target)
+    assert only_backup_store(target, resolve_connection(target)) == store

@@ -11,7 +11,7 @@ from logctl.admin.changes.effect import Effect, Risk
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Change, Plan, StateFiles
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget
+from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget, ConnectionSettings
 from logctl.admin.journal.applied import Applied
 from logctl.admin.journal.declarations import StoredDeclaration
 from logctl.admin.state import drift_guard, plan_rights, pruned
@@ -232,7 +232,7 @@ def test_a_created_topic_is_recorded_with_its_id(name, earlier, is_set):
 
 @pytest.mark.parametrize("store", ["", "/backups"])
 def test_the_restore_of_a_recreated_topic_names_the_operators_store_or_its_variable(store):
-    here = SimpleNamespace(connection_settings=SimpleNamespace(backup_store=store), target=ClusterTarget())
+    here = SimpleNamespace(connection_settings=ConnectionSettings((), named_store=store), target=ClusterTarget())
     [found] = recreation_warnings([REVOKED._replace(resource=TOPIC, is_recreated=True)], here)
     assert ("--store /backups" in found.advice, BACKUP_STORE_VARIABLE in found.advice) == (bool(store), not store)
     assert "ann" in found.message

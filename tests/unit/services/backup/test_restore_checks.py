@@ -8,7 +8,7 @@ from support.fakes.fixed_results import commands_in, fix_results, fixed_session,
 from support.fakes.sql_queries import definitions_of, query, restarts_in
 
 from logctl.admin.changes.operation import Plan, ReadyPlan
-from logctl.admin.contexts.target import ConnectionSettings
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.client.names import RULES_TOPIC
 from logctl.common.errors import AccessDenied, Declined, UsageError
 from logctl.services.backup.admin import (
@@ -29,8 +29,8 @@ CHECKPOINT = '{"step": 9, "changelog": ["id", 0, [40, 3, "digest"], null]}'
 
 
 def with_stores(variable, of_context):
-    settings = ConnectionSettings((), context=SimpleNamespace(backup_store=of_context), named_store=variable)
-    return SimpleNamespace(connection_settings=settings)
+    settings = ConnectionSettings((), context=SimpleNamespace(name="c", backup_store=of_context), named_store=variable)
+    return SimpleNamespace(target=ClusterTarget(), connection_settings=settings)
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 from support.fakes.fixed_results import fix_results, fixed_session, listed_topic
 
 from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.contexts.target import ConnectionSettings
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.common.errors import AccessDenied, Declined, OperationFailed
 from logctl.services.backup.admin import (
     application_warnings,
@@ -128,8 +128,9 @@ def test_a_partial_restore_of_topics_that_were_not_named_needs_a_confirmation(ar
     [("s3://b", None, set()), ("s3://b", 0, {"--until", "@0"}), ("s3://other", None, {"--store", "s3://b"})],
 )
 def test_an_advised_restore_keeps_the_time_and_the_store(of_context, until_ms, options):
-    settings = ConnectionSettings((), context=SimpleNamespace(backup_store=of_context))
-    command = restore_advice.bare_restore_command(SimpleNamespace(connection_settings=settings), STORE, until_ms, {})
+    settings = ConnectionSettings((), context=SimpleNamespace(name="c", backup_store=of_context))
+    session = SimpleNamespace(target=ClusterTarget(), connection_settings=settings)
+    command = restore_advice.bare_restore_command(session, STORE, until_ms, {})
     assert set(command.split()) - {"logctl", "backup", "restore"} == options
 
 
