@@ -46,7 +46,8 @@ PlanId = Annotated[
     str | None,
     typer.Argument(
         metavar="ID",
-        help="Id of a change from `logctl audit list`, a prefix of the id, or 'last' for this machine's newest.",
+        help="Id of a change from `logctl audit list`, a prefix of the id, or 'last' for this machine's newest change "
+        "of the selected cluster.",
     ),
 ]
 Topics = Annotated[
@@ -226,13 +227,15 @@ def show_command(
     Example:
       logctl audit show last
     """
-    from logctl.admin.contexts.target import recorded_target
+    from logctl.admin.contexts.target import chosen_target, recorded_target
     from logctl.admin.journal.journal import Journal
     from logctl.cli.shell.journal_selection import listed_target
 
     wanted, target, local = required(plan_id, UNNAMED), listed_target(place, bootstrap, context), _history()
+    if wanted == "last":
+        target = chosen_target(bootstrap, context, command_config, properties or ())
     if wanted == "last" or local.has(wanted):
-        record = _history_for(local, wanted, target, is_confirmed=True).find(wanted)
+        record = _history_for(local, wanted, target).find(wanted)
         if not record.is_shared:
             return SHOWN.view([_compared(record, recorded_target(target, record))], **_of_journal(Journal(), local))
         wanted, target = record.plan_id if wanted == "last" else wanted, recorded_target(target, record)
@@ -252,9 +255,9 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
 
     Details:
     The command connects to the cluster of the original change; for another operator's change, to the selected cluster.
-    The id 'last' selects this machine's newest change. If that change is done but the cluster's last reassignment or
-    rolling restart was interrupted, 'last' selects the interrupted change instead. A change that is done is never
-    repeated.
+    The id 'last' selects this machine's newest change of the selected cluster. If that change is done but the cluster's
+    last reassignment or rolling restart was interrupted, 'last' selects the interrupted change instead. A change that
+    is done is never repeated.
 
     \b
     Example:
@@ -279,19 +282,9 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
       logctl audit undo last --dry-run
     """
     from logctl.admin.runner import plan_undo
-    from logctl.cli.shell.journal_selection import refuse_loss_elsewhere
 
     wanted = required(plan_id, UNNAMED)
-    candidates = _candidates(call, wanted, for_undo=True)
-    chosen = candidates.to_undo(wanted)
-
-    def plan(session: Session, record: JournalledPlan, origin: Origin) -> ChangeRun:
-        run = plan_undo(session, record, origin)
-        if wanted == "last" and not call.flags.dry_run:
-            refuse_loss_elsewhere(run, chosen, candidates.records, call.target)
-        return run
-
-    return _carry_out(call, plan, chosen, wanted)
+    return _carry_out(call, plan_undo, _candidates(call, wanted, for_undo=True).to_undo(wanted), wanted)
 
 
 # -- how it is done ----------------------------------------------------------------------------------------------------
@@ -340,7 +333,7 @@ def _candidates(call: CommonOptions, wanted: str, *, for_undo: bool) -> History:
     local = _history()
     if wanted != "last" and not local.has(wanted):
         return _with_team(local, call.target)[1]
-    return _history_for(local.candidates(wanted, for_undo=for_undo), wanted, call.target, is_confirmed=call.flags.yes)
+    return _history_for(local.candidates(wanted, for_undo=for_undo), wanted, call.target)
 
 
 def _with_team(local: History, target: ClusterTarget) -> tuple[Journal, History]:
@@ -362,11 +355,11 @@ def _history() -> History:
     return history
 
 
-def _history_for(history: History, wanted: str, target: ClusterTarget, *, is_confirmed: bool) -> History:
+def _history_for(history: History, wanted: str, target: ClusterTarget) -> History:
     """Return the plans among which the id is looked up: for 'last', those of the selected cluster."""
     from logctl.cli.shell.journal_selection import records_to_search
 
-    records = records_to_search(history.records, wanted, target, is_confirmed=is_confirmed)
+    records = records_to_search(history.records, wanted, target)
     return history._replace(records=records)
 
 

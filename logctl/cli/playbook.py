@@ -448,7 +448,9 @@ def _is_confirmed(call: CommonOptions, session: Session) -> bool:
     from logctl.admin.changes.guard import TYPE_NAME
 
     flags = call.flags
-    return not flags.dry_run and (flags.confirmed is not None or (flags.yes and session.guard != TYPE_NAME))
+    return not flags.dry_run and (
+        flags.confirmed is not None or (flags.yes and session.cluster_guard().level != TYPE_NAME)
+    )
 
 
 def _front(
@@ -472,7 +474,7 @@ def _settled(call: CommonOptions, run_id: str | None, verb: str) -> PlaybookReco
     from logctl.cli.shell.journal_selection import records_to_search, selected_journal
 
     wanted = required(run_id, _NO_RUN)
-    records = records_to_search(read_runs(Journal()).records, wanted, call.target, is_confirmed=call.flags.yes)
+    records = records_to_search(read_runs(Journal()).records, wanted, call.target)
     is_own = wanted == "last" or any(record.run_id.startswith(wanted.lower()) for record in records)
     record = PlaybookRuns(records).find(wanted) if is_own else None
     if record is None or record.is_shared:

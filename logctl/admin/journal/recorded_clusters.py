@@ -46,7 +46,8 @@ def records_of[Record: JournalRecord](
     witnesses = sorted(newest_first, key=lambda record: getattr(record, "recovers_quorum", False))
     shared_id = next((record.cluster_id for record in records if record.is_foreign and record.cluster_id), None)
     known_ids = (shared_id, context.cluster_id if context else None, *(record.cluster_id for record in witnesses))
-    cluster_id = next(filter(None, known_ids), None) or (read_id() if records and not alike else None)
+    has_ids = any(record.cluster_id for record in records)
+    cluster_id = next(filter(None, known_ids), None) or (read_id() if has_ids and not alike else None)
     is_of_copy = made_on_copy(cluster_id, _endpoints(",".join(addresses)))
 
     def belongs(record: Record) -> bool:

@@ -1,8 +1,9 @@
 """Which records of the journal a command lists, and which record 'last' means.
 
--b, -C and their variables select a cluster. The current context counts only at a terminal: a script that makes a change
-with -C and then undoes 'last' without -C means that change. In listings, the variables too count only for a table on a
-terminal. The shared journal is that of the cluster which any other command would use, also in a script.
+'last' is the newest record of the cluster that any other command would use. If nothing selects a cluster, the journal
+must have records of only one cluster. The shared journal is that of the selected cluster too.
+
+A listing follows -b and -C. Their variables and the current context narrow only a table on a terminal.
 """
 
 from __future__ import annotations
@@ -10,13 +11,13 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from functools import partial
 
 import typer
 
 from logctl.admin.contexts.contexts import load
 from logctl.admin.contexts.session import FrontEnd, open_session
-from logctl.admin.contexts.target import ClusterTarget, chosen_target
+from logctl.admin.contexts.target import ClusterTarget, chosen_target, selected_cluster
 from logctl.admin.journal.history import History, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.reading import (
@@ -26,25 +27,18 @@ from logctl.admin.journal.reading import (
     may_be_shared,
     whole_journal,
 )
-from logctl.admin.journal.recorded_clusters import JournalRecord, context_names, records_of
+from logctl.admin.journal.recorded_clusters import JournalRecord, records_of
 from logctl.cli.shell import output
 from logctl.cli.shell.session import connected
 from logctl.common.errors import (
     AccessDenied,
     DeadlineExceeded,
-    Declined,
     LogctlError,
     OperationFailed,
     Unreachable,
     UsageError,
 )
-from logctl.common.system import shell_words
 
-if TYPE_CHECKING:
-    from logctl.admin.journal.history import JournalledPlan
-    from logctl.admin.runner import ChangeRun
-
-_LOSSES = ("topic-deleted", "records-deleted")
 _LOOKUP_TIMEOUT = f"{SHARED_TIMEOUT_S:g}s"
 
 
@@ -114,71 +108,36 @@ def records_to_list[Record: JournalRecord](
 
 
 def records_to_search[Record: JournalRecord](
-    records: Sequence[Record], wanted: str, target: ClusterTarget, *, is_confirmed: bool = True
+    records: Sequence[Record], wanted: str, target: ClusterTarget
 ) -> tuple[Record, ...]:
-    """Return the records among which an id or 'last' is looked up. Raises UsageError if the selected cluster has none,
-    or if 'last' is ambiguous for an operator at a terminal who has not confirmed the command."""
-    if wanted == "last":
-        records = [record for record in records if not record.is_foreign]
-    if wanted != "last" or not records:
+    """Return the records among which an id or 'last' is looked up. For 'last', raises UsageError if the selected
+    cluster has no record, and the errors of a connection if that cluster is unknown and does not answer."""
+    if wanted != "last":
         return tuple(records)
-    if name := target.bootstrap or target.context:
-        if selected := _selected(records, target):
-            return selected
-        raise UsageError(f"the audit journal has no such entry for {name}", "see `logctl audit list --all-clusters`")
-    newest, current = records[-1], load().current
-    if current and _is_of_other_cluster(newest, records, current):
-        other = newest.context or context_names(records).get(newest.cluster_id or "")
-        message = f"the newest entry is for {other or newest.bootstrap}, but the current context is {current}"
-        if sys.stdin.isatty() and not is_confirmed:
-            option = f"-C {other}" if other else f"-b {newest.bootstrap}"
-            raise UsageError(message, f"say which cluster's last you mean: add -C {current} or {option}")
-        output.warn(message)
-    return tuple(records)
+    own = tuple(record for record in records if not record.is_foreign)
+    if not own:
+        return own
+    hint = "name the cluster with -C or -b, or give an id from `logctl audit list --all-clusters`"
+    selected = selected_cluster(target)
+    if selected is None:
+        if len({record.cluster_id for record in own} - {None}) > 1:
+            raise UsageError("no cluster is selected, and the audit journal has entries of several clusters", hint)
+        return own
+    if found := records_of(own, selected, partial(_read_id, target)):
+        return tuple(found)
+    raise UsageError(f"the audit journal has no such entry for {selected.bootstrap or selected.context}", hint)
 
 
-def _is_of_other_cluster[Record: JournalRecord](record: Record, records: Sequence[Record], context: str) -> bool:
-    if record.context == context:
-        return False
-    return record not in records_of(records, ClusterTarget(context=context), lambda: None)
-
-
-def refuse_loss_elsewhere(
-    undo: ChangeRun, last: JournalledPlan, records: Sequence[JournalledPlan], target: ClusterTarget
-) -> None:
-    """Raise Declined if the undo of 'last' deletes records of a cluster that neither the target nor the current context
-    selects. A topic counts as losing records unless its estimate is 0 records."""
-    from logctl.admin.effects.estimates import consequences_of
-
-    topics = undo.plan.topics_losing_records
-    if not topics or target.bootstrap or target.context:
-        return
-    current = load().current
-    if not (current and _is_of_other_cluster(last, records, current)):
-        return
-    estimates = (one for one in consequences_of(undo.plan, undo.session) if one.kind in _LOSSES)
-    counts = [(one.fields.get("topic"), one.fields.get("records")) for one in estimates]
-    losing = [topic for topic in sorted(topics) if {count for name, count in counts if name == topic} != {0}]
-    if losing:
-        other = last.context or context_names(records).get(last.cluster_id or "") or last.bootstrap
-        raise Declined(
-            f"nothing was undone: the undo would delete records of {', '.join(losing)} on {other}, but the current "
-            f"context is {current}",
-            f"for the last change of {current}, run `logctl audit undo last -C {shell_words.quote(current)}`; for the "
-            f"change of {other}, run `logctl audit undo {last.plan_id}`",
-        )
+def _read_id(target: ClusterTarget) -> str | None:
+    with connected(target._replace(broker_optional=True), _LOOKUP_TIMEOUT) as session:
+        return session.cluster.refresh(session.deadline).cluster_id if session.connection_settings.addresses else None
 
 
 def _selected[Record: JournalRecord](records: Sequence[Record], target: ClusterTarget) -> tuple[Record, ...]:
-    """Return the records of the target's cluster, or with a warning all records if that cluster is unknown and does not
-    answer. An undo or a resume checks the cluster's id in any case."""
-
-    def read_id() -> str | None:
-        with connected(target, _LOOKUP_TIMEOUT) as session:
-            return session.cluster.refresh(session.deadline).cluster_id
-
+    """Return the records of the target's cluster for a listing, or with a warning all records if that cluster is
+    unknown and does not answer."""
     try:
-        return tuple(records_of(records, target, read_id))
+        return tuple(records_of(records, target, partial(_read_id, target)))
     except (AccessDenied, DeadlineExceeded, OperationFailed, Unreachable) as error:
         output.warn(f"the selected cluster is unknown, so the entries of all clusters count: {error.message}")
         return tuple(records)

@@ -72,7 +72,8 @@ def test_a_change_is_listed_and_shown_without_any_cluster(shell: Shell, name: st
     [listed] = shell.json("audit", "list", env=closed_port)["plans"]
     assert (listed["name"], listed["state"], listed["title"]) == (report["id"], "done", f"create topic {name}")
     assert (listed["command"], listed["bootstrap"]) == ("logctl topic create", shell.address)
-    document = shell.json("audit", "show", "last", env=closed_port)
+    shell("audit", "show", "last", env=closed_port, code=7)
+    document = shell.json("audit", "show", report["id"], env=closed_port)
     jsonschema.validate(document, json.loads(shell("audit", "show", "--schema").out))
     [shown] = document["plans"]
     [change] = shown["changes"]
@@ -373,8 +374,8 @@ def test_what_was_done_in_a_context_is_taken_back_in_it(shell: Shell, name: str)
 def test_a_change_is_confirmed_at_the_terminal(
     shell: Shell, name: str, guard: str, answer: str, code: int, asked: str
 ) -> None:
-    shell("context", "add", "prod", "-b", shell.address, "--guard", guard, "--colour", "red")
     shell("topic", "create", name)
+    shell("context", "add", "prod", "-b", shell.address, "--guard", guard, "--colour", "red")
     prompt = asked.format(name=name, prod="\x1b[1;31mprod\x1b[0m")
     said, ended = at_a_terminal(shell, answer.format(name=name), prompt, "topic", "delete", name)
     assert ended == code

@@ -25,8 +25,7 @@ def test_last_is_the_newest_change_of_the_selected_cluster(bootstrap, tmp_path, 
         with monkeypatch.context() as patch:
             patch.setenv("LOGCTL_CONTEXT", "east")
             assert logctl("audit list -o name").out.split() == [east, west]
-            assert logctl("audit show last -o json").json["plans"][0]["name"] == west
+            assert logctl("audit show last -o json").json["plans"][0]["name"] == east
         logctl("context use east")
-        assert "is for west, but the current context is east" in logctl("audit undo last --dry-run").err
-        assert "deleted topic last-east" in logctl("audit undo last -y -C east").err
+        assert "deleted topic last-east" in logctl("audit undo last -y").err
     assert logctl("audit list -o name -C west").out.split() == [west]
