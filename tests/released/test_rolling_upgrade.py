@@ -31,7 +31,7 @@ def check_builds(folder, upgraded):
 
 def restart(folder, node_id, **program):
     """Restart a node with a program. Afterwards every node leads a partition, and all others copy a record from it."""
-    folder.manage("node", "stop", node_id, **program)
+    folder.manage("node", "stop", node_id, "--blocking", **program)
     folder.manage("node", "start", node_id, "--detach", **program)
     folder.wait_in_sync()
     folder.admin("partition", "elect", "--preferred", "--all", "-y")

@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import json
+import os
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from logctl.common.errors import LogctlError
+from logctl.common.reserve_file import write_with_reserve
 from logctl.common.system import shell_words
 from logctl.local import local_nodes, start_options
-from logctl.local.node_engines import engine_of
+from logctl.local.node_engines import engine_of, read_document
 from logctl.local.start_flags import StartFlags, given_settings
 from logctl.local.start_options import StartOptions
 from logctl.local.stored_metadata import configured_node, stored_topics
 
 _DELETING: Final = ("log.retention.", "log.cleanup.policy")
+_LAST_FLAGS: Final = ".logctl-retention.json"
 _NAMED_TOPICS: Final = 5
 _FACTORS: Final = {
     "default.replication.factor": "creating a topic without a replication factor fails",
@@ -57,15 +63,38 @@ def folder_losses(folder: Path, flags: StartFlags) -> list[str]:
     ]
 
 
+def _deleting_flags(flags: StartFlags) -> dict[str, str]:
+    return {entry.name: entry.text for entry in given_settings(flags.settings) if entry.name.startswith(_DELETING)}
+
+
 def config_losses(config: str, flags: StartFlags) -> list[str]:
-    """Return the warnings for settings of the flags that delete more records than those of a config file."""
-    given = {entry.name: entry.text for entry in given_settings(flags.settings)}
-    if not _changed({}, given) or (node := configured_node(config)) is None:
+    """Return the warnings for settings of the flags that delete more records than the node's last start did."""
+    if not (given := _deleting_flags(flags)) or (node := configured_node(config)) is None:
         return []
     log_dir, node_id, settings = node
-    losses = _node_losses(log_dir, node_id, settings, settings | given)
-    back = f"to take the change back, start the node without -c {' and -c '.join(_changed({}, given))}"
+    last = {name: str(text) for name, text in read_document(log_dir / _LAST_FLAGS).items()}
+    losses = _node_losses(log_dir, node_id, settings | last, settings | given)
+    back = f"to take the change back, start the node without -c {' and -c '.join(given)}"
     return [*losses, f"{back}; records that were deleted by then do not return"] if losses else []
+
+
+def note_config_start(config: str, flags: StartFlags) -> None:
+    """Store the flags' settings that delete records, so that a service manager can repeat the command unconfirmed. A
+    start does not depend on the file."""
+    with suppress(LogctlError, OSError):
+        node = configured_node(config) if os.path.isfile(config) else None  # a pipe can be read only once
+        if node is None or not (node[0] / "meta.properties").exists():
+            return
+        if given := _deleting_flags(flags):
+            write_with_reserve(node[0] / _LAST_FLAGS, json.dumps(given))
+        else:
+            (node[0] / _LAST_FLAGS).unlink(missing_ok=True)
+
+
+def config_cluster_id(config: str) -> str | None:
+    """Return the cluster id of a config file's node, if its directory is formatted. Raises UsageError."""
+    node = configured_node(config)
+    return None if node is None else local_nodes.read_properties(node[0] / "meta.properties").get("cluster.id")
 
 
 def _node_losses(log_dir: Path, node_id: int, before: Mapping[str, str], after: Mapping[str, str]) -> list[str]:

@@ -77,8 +77,10 @@ def run_bundled(config: str | None, flags: StartFlags) -> None:
 
         run_from_variables(os.environ, flags, TERMINAL)
     else:
+        from logctl.admin.nodes.start_warnings import note_config_start
         from logctl.local.bundled.single_node import run_config
 
+        note_config_start(config, flags)
         run_config(config, flags, TERMINAL)
 
 

@@ -13,7 +13,10 @@ from logctl.common.process_log import ProcessLog
 from logctl.local.reporter import Reporter, ShowLine
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.contexts.protection import ReachedCluster
     from logctl.admin.contexts.session import Session
 
 _LINE_INTERVAL_S: Final = 5.0
@@ -77,41 +80,46 @@ class Terminal(Reporter):
 TERMINAL: Final = Terminal()
 
 
-def confirm_losses(warnings: list[str], *, yes: bool) -> None:
-    """Warn of the records that a start deletes, and ask on a terminal. Scripts start unasked. Raises Declined."""
-    refusal = Declined(
-        "no node was started: the deletion of records was not confirmed",
-        "start without the changed setting, or give -y",
-    )
-    _confirm(warnings, "Start although records are deleted", refusal, yes=yes)
+def confirm_start(what: str, warnings: list[str], cluster: ReachedCluster, *, yes: bool, name: str | None) -> None:
+    """Print the warnings of a harmful start, and have the start confirmed like any destructive change of the cluster.
+    `what`: 'start an empty cluster'. Raises Declined."""
+    from logctl.admin.changes.operation import Risk
+    from logctl.admin.contexts.contexts import Context
+    from logctl.admin.contexts.protection import guarding_context_of
+    from logctl.cli.shell.confirm import confirm_command
+
+    for warning in warnings:
+        TERMINAL.warn(warning)
+    context = guarding_context_of(cluster) or Context("")
+    confirm_command(context, what, yes=yes, name=name, risk=Risk.DESTRUCTIVE)
 
 
-def confirm_empty_start(warnings: list[str], *, yes: bool) -> None:
-    """Warn that a folder's cluster is missing, and ask on a terminal. Scripts start unasked. Raises Declined."""
-    refusal = Declined(
-        "no node was started: the start of an empty cluster was not confirmed",
-        "put the log directories back, or give -y",
-    )
-    _confirm(warnings, "Start an empty cluster", refusal, yes=yes)
-
-
-def confirm_outage(warnings: list[str], *, yes: bool) -> None:
-    """Warn of the outage that a stop causes, and ask on a terminal. Scripts stop unasked. Raises Declined."""
-    refusal = Declined(
-        "no node was stopped: the outage was not confirmed", "start the nodes that are down first, or give -y"
-    )
-    _confirm(warnings, "Stop despite the outage", refusal, yes=yes)
-
-
-def _confirm(warnings: list[str], question: str, refusal: Declined, *, yes: bool) -> None:
+def confirm_outage(warnings: list[str], *, yes: bool, blocking: bool) -> None:
+    """Print the outages that a stop causes. Only --blocking or an answer at the terminal accepts them; -y asks for no
+    question, and so refuses. Raises Declined."""
     if not warnings:
         return
     from logctl.cli.shell.confirm import agreed, can_ask
 
     for warning in warnings:
         TERMINAL.warn(warning)
-    if not yes and can_ask() and not agreed(question):
-        raise refusal
+    if not (blocking or (not yes and can_ask() and agreed("Stop despite the outage"))):
+        raise Declined(
+            "no node was stopped: the stop would cause an outage",
+            "start the nodes that are down first, or add --blocking to accept the outage",
+        )
+
+
+def cluster_of_folder(folder: Path | None) -> ReachedCluster:
+    """Return the id and the addresses of a data folder's cluster, running or not. None is a temporary folder."""
+    from logctl.admin.contexts.protection import ReachedCluster
+    from logctl.client.connection.link import Address
+    from logctl.local import folder_copies, known_folders
+
+    cluster_id = folder and (folder_copies.cluster_id_of(folder) or folder_copies.last_cluster_id(folder))
+    if folder is None or not cluster_id:
+        return ReachedCluster(None, ())
+    return ReachedCluster(cluster_id, [Address("localhost", port) for port in known_folders.ports_of(folder)])
 
 
 def carry_out_change(session: Session, operation: Operation, command: str = "logctl up") -> None:

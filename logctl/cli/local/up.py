@@ -11,10 +11,10 @@ import typer
 from logctl.admin.nodes.start_warnings import factor_warnings, folder_losses
 from logctl.cli.local.folder_services import stop_services_of, up_with_services
 from logctl.cli.local.foreground import run_ephemeral
-from logctl.cli.local.terminal import TERMINAL, confirm_empty_start, confirm_losses
+from logctl.cli.local.terminal import TERMINAL, cluster_of_folder, confirm_start
 from logctl.cli.shell.output import warn
 from logctl.common.durations import parse_timeout_s
-from logctl.common.errors import Declined, UsageError
+from logctl.common.errors import UsageError
 from logctl.local import known_folders, lifecycle, local_nodes
 from logctl.local.metrics_ports import with_metrics
 from logctl.local.missing_cluster import missing_cluster_warnings
@@ -156,6 +156,15 @@ MetricsPort = Annotated[
 ]  # fmt: skip
 
 
+_Yes = Annotated[bool, typer.Option("-y", "--yes", help="Accept lost records, an open listener and new replicas.")]
+_Confirm = Annotated[
+    str | None,
+    typer.Option(
+        "--confirm", metavar="NAME", help="In place of -y, if context NAME protects the cluster with --guard type-name."
+    ),
+]
+
+
 def register(app: typer.Typer) -> None:
     app.command()(up)
     app.command()(down)
@@ -186,7 +195,8 @@ def up(
     tier: Tier = None,
     change_tier: ChangeTier = False,
     metrics_port: MetricsPort = None,
-    yes: Annotated[bool, typer.Option("-y", "--yes", help="Accept lost records and new replicas.")] = False,
+    yes: _Yes = False,
+    confirmed: _Confirm = None,
 ) -> None:
     """Run a local broker node in the foreground, on 127.0.0.1; the first start formats its log directory.
 
@@ -214,12 +224,7 @@ def up(
     )  # fmt: skip
     _check_switches(engine, until_eof=until_eof, detach=detach, ephemeral=ephemeral, secure=secure)
     folder = None if ephemeral else _normalised(data or local_nodes.data_home())
-    if settings and not insecure:
-        _confirm_open_listeners(folder, settings)
-    if folder is not None:
-        check_volumes(folder.absolute(), yes=yes)  # before anything is written to the folder
-        confirm_empty_start(missing_cluster_warnings(folder.absolute()), yes=yes)
-        confirm_losses(folder_losses(folder.absolute(), flags), yes=yes)
+    _confirm_harms(folder and folder.absolute(), flags, confirmed, insecure=insecure)
     flags = with_metrics(folder, with_store(flags, tier), metrics_port, TERMINAL)
     if folder is None:
         _check_ephemeral(flags, data, secure=secure or service_logins, with_services=with_services)
@@ -268,27 +273,33 @@ def _check_ephemeral(flags: StartFlags, data: Path | None, *, secure: bool, with
         )
 
 
-def _confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None:
-    """Ask before settings open a listener beyond loopback that needs no login. Without a terminal it is a warning, so
-    that scripts keep working. Raises Declined."""
+def _confirm_harms(folder: Path | None, flags: StartFlags, name: str | None, *, insecure: bool) -> None:
+    """Have a start confirmed, once, for all that it would lose or expose. Raises Declined."""
+    harms = {"open a listener without a login": [] if insecure else _listener_warnings(folder, flags.settings)}
+    if folder is not None:
+        check_volumes(folder, yes=flags.yes)  # before anything is written to the folder
+        harms["start an empty cluster"] = missing_cluster_warnings(folder)
+        harms["start with settings that delete records"] = folder_losses(folder, flags)
+    what = " and ".join(harm for harm, warnings in harms.items() if warnings)
+    if warnings := [warning for found in harms.values() for warning in found]:
+        confirm_start(what, warnings, cluster_of_folder(folder), yes=flags.yes, name=name)
+
+
+def _listener_warnings(folder: Path | None, settings: Sequence[str]) -> list[str]:
+    """Return a warning if the settings open a new listener beyond loopback that needs no login."""
+    if not settings:
+        return []
     from logctl.admin.nodes.open_listeners import open_listeners
 
     before = {} if folder is None else dict(load(folder).settings)
     after = before | {entry.name: entry.text for entry in given_settings(settings)}
     opened = [one for one in open_listeners(after) if one not in open_listeners(before)]
     if not opened:
-        return
-    from logctl.cli.shell.confirm import agreed, can_ask
-
-    warn(
+        return []
+    return [
         f"the nodes are about to listen on {', '.join(opened)}, which lets other machines read and delete all data "
-        "without a login; --insecure accepts this risk and turns off this warning"
-    )
-    if can_ask() and not agreed("Start the nodes although other machines can access them without a login"):
-        raise Declined(
-            "no node was started: opening a listener without a login was not confirmed",
-            "docs/reference/security.md shows how to make clients log in on a listener",
-        )
+        "without a login; docs/reference/security.md shows how to require a login, and --insecure accepts this risk"
+    ]
 
 
 def down(

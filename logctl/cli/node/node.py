@@ -12,9 +12,9 @@ import typer
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import time_text
-from logctl.admin.nodes.start_warnings import config_losses
+from logctl.admin.nodes.start_warnings import config_cluster_id, config_losses, note_config_start
 from logctl.cli.local.foreground import run_bundled
-from logctl.cli.local.terminal import TERMINAL, confirm_losses
+from logctl.cli.local.terminal import TERMINAL, confirm_start
 from logctl.cli.local.up import (
     Controllers,
     Count,
@@ -162,9 +162,17 @@ def start(
         return start_local(options, nodes or [], data, flags)
     _refuse_options_of_node_ids(options, "--from-env" if from_env else "--config", detach, data)
     if config is not None:
-        confirm_losses(config_losses(str(config), flags), yes=options.common.flags.yes)
+        _confirm_losses(str(config), flags, options)
     _run_in_foreground(None if config is None else str(config), flags, translate=translate)
     return None
+
+
+def _confirm_losses(config: str, flags: StartFlags, options: StartingOptions) -> None:
+    if losses := config_losses(config, flags):
+        from logctl.admin.contexts.protection import ReachedCluster
+
+        cluster, given = ReachedCluster(config_cluster_id(config), ()), options.common.flags
+        confirm_start("start with settings that delete records", losses, cluster, yes=given.yes, name=given.confirmed)
 
 
 def _run_in_foreground(config: str | None, flags: StartFlags, *, translate: bool) -> None:
@@ -176,12 +184,13 @@ def _run_in_foreground(config: str | None, flags: StartFlags, *, translate: bool
     else:
         from logctl.local.apache import foreground
 
+        note_config_start(config, flags)
         foreground.run_config(config, flags, TERMINAL, translate=translate)
 
 
 def _refuse_options_of_node_ids(options: StartingOptions, source: str, detach: bool, data: Path | None) -> None:
     """`source`: the option that gives the node's settings."""
-    if options.typed - ({"yes"} if source == "--config" else set()):
+    if options.typed - ({"yes", "confirm"} if source == "--config" else set()):
         raise UsageError(
             f"`logctl node start {source}` does not accept options that connect to a cluster (such as -b and -C) or "
             "control a change (such as --dry-run)",
@@ -231,10 +240,10 @@ def stop(
     `logctl node restart`. The unit starts again at a boot. A name always means that machine; an id does unless the
     default data folder has a node with that id and neither -b nor -C is given.
 
-    Local nodes stop without a preview. If the nodes that keep running lose the quorum or partitions, the command warns,
-    and asks on a terminal unless -y or --blocking is given. Local nodes are looked up in the folder given with --data,
-    in the data folder of the cluster named with -b or -C, or else in the default data folder and then in the folder of
-    the current context.
+    Local nodes stop without a preview. If the nodes that keep running would lose the quorum or partitions, the stop
+    needs --blocking or an answer at the terminal; -y is not enough. Local nodes are looked up in the folder given with
+    --data, in the data folder of the cluster named with -b or -C, or else in the default data folder and then in the
+    folder of the current context.
 
     \b
     Examples:

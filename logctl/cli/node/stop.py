@@ -7,13 +7,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from logctl.admin.changes.registry import find
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.nodes.stop_warnings import stop_warnings
-from logctl.cli.local.terminal import TERMINAL, confirm_outage
+from logctl.cli.local.terminal import TERMINAL, cluster_of_folder, confirm_outage
 from logctl.cli.node.start import CLUSTER_FLAGS, default_folder
 from logctl.cli.shell.command import StartingOptions
 from logctl.cli.shell.output import warn
 from logctl.common.durations import parse_timeout_s
-from logctl.common.errors import Declined, UsageError
+from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.common.unused_options import warn_of_unused
 from logctl.local import lifecycle, local_nodes
@@ -35,33 +36,27 @@ def stop_nodes(options: StartingOptions, nodes: Sequence[str], data: Path | None
     node_ids = [] if has_names else list(map(int, nodes))
     names_cluster = not options.typed.isdisjoint(CLUSTER_FLAGS)
     if node_ids and not names_cluster and (data or not _are_machines(options, node_ids)):
-        _stop_local(options, data.absolute() if data else _unnamed_folder(options, node_ids), node_ids, blocking)
+        from logctl.admin.contexts.protection import guarding_context_of
+
+        folder, context = (data.absolute(), None) if data else _unnamed_folder(options, node_ids)
+        _stop_local(options, folder, node_ids, context or guarding_context_of(cluster_of_folder(folder)), blocking)
         return None
     return _stop_in_cluster(options, nodes, node_ids, data, blocking)
 
 
-def _unnamed_folder(options: StartingOptions, node_ids: Sequence[int]) -> Path:
-    """Return the default data folder, or that of the context in use if the default folder has none of the nodes.
-    Raises Declined for a context with a guard."""
+def _unnamed_folder(options: StartingOptions, node_ids: Sequence[int]) -> tuple[Path, Context | None]:
+    """Return the default data folder, or the folder of the context in use, with that context, if the default folder
+    has none of the nodes."""
     from logctl.admin.contexts.contexts import load
     from logctl.cli.node.local_logs import folder_of_current_context
 
     default = local_nodes.data_home().absolute()
     is_in_default = default_folder(node_ids) or any(node.node_id in node_ids for node in lost_nodes(default, ""))
     if is_in_default or (folder := folder_of_current_context()) is None:
-        return default
+        return default, None
     contexts = load()
-    if name := options.common.target.context or contexts.current:
-        _refuse_guarded(contexts.named(name), folder)
-    return folder
-
-
-def _refuse_guarded(context: Context | None, folder: Path) -> None:
-    if context is not None and context.guard != "none":
-        raise Declined(
-            f"context {context.name} has the guard {context.guard}, but local nodes stop without a confirmation",
-            f"name the data folder in place of the context: --data {folder}",
-        )
+    name = options.common.target.context or contexts.current
+    return folder, contexts.named(name) if name else None
 
 
 def _are_machines(options: StartingOptions, node_ids: Sequence[int]) -> bool:
@@ -77,6 +72,7 @@ def _stop_in_cluster(
     options: StartingOptions, nodes: Sequence[str], node_ids: Sequence[int], data: Path | None, blocking: bool
 ) -> int | None:
     from logctl.admin.contexts.inventory import node_hosts
+    from logctl.admin.contexts.protection import guarding_context
     from logctl.admin.nodes.local_node import local_nodes_of
     from logctl.cli.shell.change import carry_out_file, change
     from logctl.cli.shell.session import connected
@@ -89,21 +85,30 @@ def _stop_in_cluster(
         if not node_ids or (data is None and node_hosts(context)):
             return change(session, find("node", "stop").operation({"nodes": nodes, "blocking": blocking}), flags)
         here = local_nodes_of(session, str(data) if data else None, node_ids, with_emptied=True)
+        guard = guarding_context(session.target, session.connection_settings, here[node_ids[0]].cluster_id)
     folders = {node_id: Path(here[node_id].log_dir).parent for node_id in node_ids}
-    _refuse_guarded(context, folders[node_ids[0]])
     for folder in dict.fromkeys(folders.values()):
-        _stop_local(options, folder, [node_id for node_id in folders if folders[node_id] == folder], blocking)
+        _stop_local(options, folder, [node_id for node_id in folders if folders[node_id] == folder], guard, blocking)
     return None
 
 
-def _stop_local(options: StartingOptions, folder: Path, node_ids: Sequence[int], blocking: bool) -> None:
+def _stop_local(
+    options: StartingOptions, folder: Path, node_ids: Sequence[int], guard: Context | None, blocking: bool
+) -> None:
+    """`guard`: the context whose guard applies."""
     require_posix("`logctl node stop`")
-    if options.typed - CLUSTER_FLAGS - {"trace", "yes", "execute"}:
+    if options.typed - CLUSTER_FLAGS - {"trace", "yes", "execute", "confirm"}:
         raise UsageError(
             "local nodes stop without a preview, so options such as --dry-run and -o do not apply",
             "leave out those options",
         )
     _, timeout, flags = options.common
     timeout_s = parse_timeout_s(timeout)
-    confirm_outage(stop_warnings(folder, node_ids), yes=flags.yes or blocking)
+    if guard is not None and guard.guard != "none":
+        from logctl.admin.changes.operation import Risk
+        from logctl.cli.shell.confirm import confirm_command
+
+        what = f"stop {with_noun('node', list(map(str, node_ids)))} of {folder}"
+        confirm_command(guard, what, yes=flags.yes, name=flags.confirmed, risk=Risk.DISRUPTIVE)
+    confirm_outage(stop_warnings(folder, node_ids), yes=flags.yes, blocking=blocking)
     lifecycle.stop(folder, timeout_s, TERMINAL, node_ids)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 from functools import partial
 
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.changes.guard import NONE, GuardDecision, GuardVerdict, by_kind, decide, harm_sentences
+from logctl.admin.changes.guard import GuardDecision, GuardVerdict, by_kind, decide, harm_sentences
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.preview import SHELL_HINT, preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
@@ -89,16 +89,19 @@ def check_allowed(session: Session, action: str, what: str, **arguments: str) ->
     refuse(guard_decision(session, plan, Confirmation(yes=True)))
 
 
-def confirm_command(context: Context, what: str, *, yes: bool) -> None:
+def confirm_command(context: Context, what: str, *, yes: bool, name: str | None = None, risk: Risk = Risk.SAFE) -> None:
     """Apply the context's guard to a command on a machine, asking if necessary. `what` is a phrase such as 'run df on
     kafka-1'. Raises Declined."""
-    plan = Plan(what, steps=(Step("", what, {}),), cluster_id=context.cluster_id)
+    plan = Plan(what, steps=(Step("", what, {}, risk),), cluster_id=context.cluster_id)
     decision = decide(
-        plan, guard_inputs(context.guard, context.name, context.cluster_id, Confirmation(yes, None, can_ask()))
+        plan, guard_inputs(context.guard, context.name, context.cluster_id, Confirmation(yes, name, can_ask()))
     )
     refuse(decision)
     if decision.verdict is not GuardVerdict.GO:
         note(f"about to {what}")
+    if decision.verdict is GuardVerdict.ASK_NAME:
+        _ask_name(decision.name, context.name)
+    elif decision.verdict is GuardVerdict.ASK:
         _ask(context.name)
 
 

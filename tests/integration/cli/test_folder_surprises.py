@@ -10,9 +10,6 @@ from support.command_runner import run_command
 from support.fixtures.cli import run
 from support.ports import free_port
 
-from logctl.cli.local.terminal import confirm_empty_start
-from logctl.cli.shell import confirm
-from logctl.common.errors import Declined
 from logctl.local import folder_copies, lifecycle, local_nodes
 from logctl.local.missing_cluster import missing_cluster_warnings
 from logctl.local.reporter import Reporter
@@ -36,19 +33,19 @@ def logctl(line, code=0):
     return result
 
 
-def test_undo_of_last_deletes_no_records_of_another_cluster(bootstrap, tmp_path):
-    (tmp_path / "records").write_text("one\ntwo\n")
+def test_undo_of_last_changes_only_the_selected_cluster(bootstrap, tmp_path):
     with running_node(tmp_path / "node") as other:
         logctl(f"context add east -b {bootstrap}")
         logctl("context use east")
-        logctl(f"topic create empty -b {other.address}")
-        assert "deleted topic empty" in logctl("audit undo last -y").err
-        change = logctl(f"topic create filled -b {other.address} -o json").json["id"]
-        logctl(f"record produce filled -b {other.address} --file {tmp_path / 'records'}")
-        refusal = " ".join(logctl("audit undo last -y", 5).err.split())
-        assert "`logctl audit undo last -C east`" in refusal
-        assert f"`logctl audit undo {change}`" in refusal
-        assert "deleted topic filled" in logctl(f"audit undo {change} -y").err
+        change = logctl(f"topic create elsewhere -b {other.address} -o json").json["id"]
+        logctl("audit undo last -y", 2)
+        own = logctl("topic create selected-for-undo -o json").json["id"]
+        logctl(f"topic create later -b {other.address}")
+        assert logctl("audit show last -o json").json["plans"][0]["name"] == own
+        logctl("audit undo last -y")
+        assert "selected-for-undo" not in logctl("topic list -o name").out.split()
+        logctl(f"audit undo {change} -y")
+        assert logctl(f"topic list -o name -b {other.address}").out.split() == ["later"]
 
 
 def test_a_start_names_the_cluster_whose_directory_is_gone(folder):
@@ -59,19 +56,15 @@ def test_a_start_names_the_cluster_whose_directory_is_gone(folder):
     assert missing_cluster_warnings(folder) == []
     shutil.rmtree(folder / "node-1")
     (folder / "node-1.log").unlink()
-    started = run(*up)
+    assert (run(*up).code, (folder / "node-1").exists()) == (5, False)
+    started = run(*up, "-y")
     assert (started.code, f"held the cluster {former_id}" in started.err) == (0, True)
 
 
-def test_the_log_names_the_missing_cluster_of_an_earlier_release(tmp_path, monkeypatch):
+def test_the_log_names_the_missing_cluster_of_an_earlier_release(tmp_path):
     (tmp_path / "node-1.log").write_text(json.dumps({"message": "Node 1 of cluster abc is starting as process 7"}))
     warnings = missing_cluster_warnings(tmp_path)
     assert "held the cluster abc" in warnings[0]
-    monkeypatch.setattr(confirm, "can_ask", lambda: True)
-    monkeypatch.setattr(confirm, "agreed", lambda question: False)
-    confirm_empty_start(warnings, yes=True)
-    with pytest.raises(Declined):
-        confirm_empty_start(warnings, yes=False)
 
 
 def test_node_stop_finds_the_folder_of_the_context_and_down_only_names_it(folder):

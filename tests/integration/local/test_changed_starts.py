@@ -46,8 +46,9 @@ def stopped(up, tmp_path):
     return tmp_path / "data"
 
 
-def test_a_lower_retention_is_named_and_starts_without_a_terminal(up, stopped):
-    started = up("data", "-c", "log.retention.hours=24")
+def test_a_lower_retention_is_named_and_needs_a_confirmation(up, stopped):
+    assert (up("data", "-c", "log.retention.hours=24").code, local_nodes.running_in(stopped)) == (5, [])
+    started = up("data", "-c", "log.retention.hours=24", "-y")
     assert started.code == 0
     [warning] = [line for line in started.err.splitlines() if "permanently deletes" in line]
     assert "orders" in warning
@@ -60,7 +61,7 @@ def test_a_lower_retention_is_named_and_starts_without_a_terminal(up, stopped):
 @pytest.mark.parametrize("setting", ["log.retention.bytes=1MiB", "log.cleanup.policy=compact"])
 def test_the_answer_no_starts_and_stores_nothing(stopped, monkeypatch, setting):
     monkeypatch.setattr("logctl.cli.shell.confirm.can_ask", lambda: True)
-    monkeypatch.setattr("logctl.cli.shell.confirm.agreed", lambda question: False)
+    monkeypatch.setattr("logctl.cli.shell.confirm.ask_line", lambda question: "n")
     assert "not confirmed" in run_in_process("up", "--data", str(stopped), "--detach", "-c", setting).err
     assert not start_options.load(stopped).settings
     assert not local_nodes.running_in(stopped)
@@ -101,17 +102,19 @@ def test_the_quick_start_leaves_a_retention_to_the_full_command(command, monkeyp
     assert foreground.quick_start([*command, "-c", "log.retention.hours=1"]) is None
 
 
-def test_a_config_file_with_a_lower_retention_is_asked_about(stopped, monkeypatch):
-    monkeypatch.setattr("logctl.cli.shell.confirm.can_ask", lambda: True)
-    monkeypatch.setattr("logctl.cli.shell.confirm.agreed", lambda question: False)
+def test_a_config_file_with_a_lower_retention_is_confirmed_once(stopped, monkeypatch):
     started = []
-    monkeypatch.setattr("logctl.cli.node.node.run_bundled", lambda *arguments: started.append(arguments))
+    monkeypatch.setattr("logctl.local.bundled.single_node.run_config", lambda *arguments: started.append(arguments))
     (config := stopped / "server.properties").write_text(f"node.id=1\nlog.dirs={stopped}/node-1\n")
     command = "node", "start", "--config", str(config), "-c", "log.retention.ms=1h"
     assert "topic orders" in run_in_process(*command).err
     assert not started
     assert run_in_process(*command, "-y").code == 0
     assert started
+    assert run_in_process(*command).code == 0, "a service manager repeats the command"
+    assert run_in_process(*command[:-1], "log.retention.ms=1m").code == 5
+    assert run_in_process(*command[:-2]).code == 0
+    assert run_in_process(*command).code == 5
 
 
 def test_a_machine_with_an_older_apache_kafka_is_refused(monkeypatch):

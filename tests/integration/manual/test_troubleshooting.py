@@ -117,10 +117,10 @@ def killed_move(operator):
 
 
 def stopped_nodes(operator):
-    operator.run("node stop 3 --data prod")
+    operator.run("node stop 3 --data prod --blocking")
     operator.check("cluster health\n")
     operator.check("reassign status")
-    operator.run("node stop 2 --data prod")
+    operator.run("node stop 2 --data prod --blocking")
     with socket.create_server(("127.0.0.1", int(operator.shell.with_free_ports("9094")))):
         operator.check("node status")
 

@@ -215,9 +215,9 @@ def _eligible(folder: Path) -> None:
     with running(folder, "eligible", ELIGIBLE_PORT, "--nodes", "3") as shell:
         shell("topic", "create", "ledger", "--replica-assignment", "3:2", "--config", "min.insync.replicas=2")
         shell("record", "produce", "ledger", given="one\ntwo\n")
-        shell("node", "stop", "2", "--data", str(folder / "eligible"))
+        shell("node", "stop", "2", "--blocking", "--data", str(folder / "eligible"))
         settles(lambda: shell.json("topic", "describe", "ledger")["topics"][0]["partitions"][0]["elr"], [2], 60)
-        shell("node", "stop", "3", "--data", str(folder / "eligible"))
+        shell("node", "stop", "3", "--blocking", "--data", str(folder / "eligible"))
 
 
 def _logins(folder: Path) -> None:

@@ -17,7 +17,7 @@ export {variables}
 PYTHONPATH={folder}:$PYTHONPATH
 case $1 in
     show) kill -0 "$pid" || pid=0; echo "MainPID=$pid" ;;
-    restart) $logctl node stop $here && $logctl node start $here --detach ;;
+    restart) $logctl node stop $here --blocking && $logctl node start $here --detach ;;
 esac
 """
 

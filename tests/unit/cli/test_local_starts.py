@@ -10,6 +10,7 @@ from support.fakes.fixed_results import commands_in, fix_results
 
 from logctl.admin.contexts import contexts
 from logctl.admin.contexts.contexts import Context
+from logctl.admin.contexts.protection import ReachedCluster
 from logctl.cli.local import foreground, terminal, up
 from logctl.cli.node import node
 from logctl.cli.node.local_logs import named_folder, note_about_machines
@@ -39,7 +40,7 @@ def test_the_short_path_leaves_settings_with_a_warning_to_the_full_command(monke
 @pytest.mark.parametrize("yes", [False, True])
 def test_up_starts_nothing_after_a_declined_loss(tmp_path, monkeypatch, finding, yes):
     started = fix_results(monkeypatch, up, up_with_services=None, **{finding: ["a loss"]}).up_with_services
-    fix_results(monkeypatch, confirm, can_ask=True, agreed=False)
+    fix_results(monkeypatch, confirm, can_ask=True, ask_line="n")
     with nullcontext() if yes else pytest.raises(Declined):
         up.up(data=tmp_path, yes=yes)
     assert started.called == yes
@@ -85,7 +86,30 @@ def test_one_doubtful_option_among_several_leaves_the_short_path(monkeypatch, co
 @pytest.mark.parametrize(("warnings", "agreed"), [([], False), (["an outage"], True)])
 def test_a_command_goes_on_without_a_warning_or_after_consent(monkeypatch, warnings, agreed):
     fix_results(monkeypatch, confirm, can_ask=True, agreed=agreed)
-    terminal.confirm_outage(warnings, yes=False)
+    terminal.confirm_outage(warnings, yes=False, blocking=False)
+
+
+@pytest.mark.parametrize(
+    ("guard", "yes", "name", "starts"),
+    [
+        ("none", False, None, False),
+        ("none", True, None, True),
+        ("type-name", True, None, False),
+        ("type-name", False, "dev", True),
+        ("read-only", True, None, False),
+    ],
+)
+def test_a_harmful_start_without_a_terminal_needs_what_the_guard_asks_for(guard, yes, name, starts):
+    contexts.update_contexts(lambda _: contexts.Contexts(None, {"dev": Context("dev", cluster_id="c", guard=guard)}))
+    with nullcontext() if starts else pytest.raises(Declined):
+        terminal.confirm_start("start", ["a loss"], ReachedCluster("c", ()), yes=yes, name=name)
+
+
+@pytest.mark.parametrize("harm", ["_listener_warnings", "missing_cluster_warnings", "folder_losses"])
+def test_up_without_a_terminal_writes_nothing_before_a_harm_is_confirmed(monkeypatch, tmp_path, harm):
+    fix_results(monkeypatch, up, up_with_services=None, **{harm: ["a harm"]})
+    assert run_command("up", "--data", str(tmp_path / "folder")).code == 5
+    assert not (tmp_path / "folder").exists()
 
 
 @pytest.fixture

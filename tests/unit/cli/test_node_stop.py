@@ -68,9 +68,16 @@ def test_an_id_means_a_local_node_or_a_machine(stopped, node, options, place):
 
 
 @pytest.mark.parametrize(("node", "typed"), [("2", []), ("1", ["context"])])
-def test_the_local_nodes_of_a_guarded_context_do_not_stop(stopped, node, typed):
+def test_the_local_nodes_of_a_guarded_context_stop_only_with_a_confirmation(stopped, node, typed):
     with pytest.raises(Declined):
         stopped(node, GUARDED, typed)
+    assert stopped(node, GUARDED, [*typed, "yes"])
+
+
+@pytest.mark.parametrize("data", [None, DEFAULT])
+def test_the_guard_of_a_folders_cluster_applies_without_its_context(stopped, data):
+    with pytest.raises(Declined):
+        stopped("1", LOCAL._replace(cluster_id="c", guard="read-only"), ["yes"], data)
 
 
 @pytest.mark.parametrize(("node", "options"), [("1", {"typed": ["dry_run"]}), ("k1", {"data": "given"})])
@@ -79,21 +86,19 @@ def test_a_dry_run_and_the_name_of_a_machine_do_not_stop_local_nodes(stopped, no
         stopped(node, **options)
 
 
-def test_an_outage_needs_an_answer_or_yes_or_blocking(stopped, monkeypatch):
+def test_an_outage_needs_an_answer_or_blocking(stopped, monkeypatch):
     fix_results(monkeypatch, stop, stop_warnings=["an outage"])
     fix_results(monkeypatch, confirm, can_ask=True, agreed=False)
     with pytest.raises(Declined):
         stopped("1")
-    assert stopped("1", typed=["yes"]) == stopped("1", blocking=True) == DEFAULT
+    with pytest.raises(Declined):
+        stopped("1", typed=["yes"])
+    assert stopped("1", blocking=True) == DEFAULT
 
 
 def test_a_node_of_the_default_folder_that_has_lost_its_directory_is_stopped_there(stopped, monkeypatch):
     fix_results(monkeypatch, stop, lost_nodes=[LocalNode(2, "c", "gone", "offline", 7)])
     assert stopped("2") == DEFAULT
-
-
-def test_an_address_without_a_context_has_no_guard():
-    stop._refuse_guarded(None, None)
 
 
 @pytest.mark.parametrize(
@@ -120,7 +125,7 @@ def test_each_node_of_a_cluster_is_stopped_in_its_own_folder(monkeypatch):
     connected, stops = offline_session()._replace(connection_settings=ConnectionSettings(())), {}
     fix_results(monkeypatch, session, connected=nullcontext(connected))
     fix_results(monkeypatch, local_node, local_nodes_of=nodes)
-    monkeypatch.setattr(stop, "_stop_local", lambda _, folder, node_ids, __: stops.update({folder.name: node_ids}))
+    monkeypatch.setattr(stop, "_stop_local", lambda _, folder, node_ids, *__: stops.update({folder.name: node_ids}))
     options = StartingOptions(CommonOptions(ClusterTarget(), "60s", ChangeFlags()), None, frozenset({"bootstrap"}))
     stop.stop_nodes(options, ["1", "2", "3"], None, blocking=False)
     assert stops == {"a": [1, 3], "b": [2]}

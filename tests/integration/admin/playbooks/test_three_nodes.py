@@ -72,7 +72,7 @@ def load(three: ThreeNodes) -> Iterator[None]:
         yield
 
 
-def systemctl_of(three: ThreeNodes, restart: str = "$node stop $here && $node start $here --detach") -> str:
+def systemctl_of(three: ThreeNodes, restart: str = "$node stop $here --blocking && $node start $here --detach") -> str:
     """A unit has the name of its node: `systemctl restart 2.service` restarts node 2."""
     return f"""
 id=${{2%.service}} node="{sys.executable} -m logctl node"; here="$id --data {three.data}"
@@ -173,7 +173,7 @@ def test_a_rolling_restart_stops_at_a_node_that_stays_down_and_checks_again_on_r
     machines: ThreeNodes, server: SshServer
 ) -> None:
     before, here = pids(machines.data), ("-C", "here", "-y")
-    server.program("systemctl", systemctl_of(machines, "$node stop $here"))
+    server.program("systemctl", systemctl_of(machines, "$node stop $here --blocking"))
     failed = machines("node", "restart", "--rolling", *here, code=1)
     server.program("systemctl", systemctl_of(machines))
     assert "has no new process after its restart\nhint: no further node was stopped" in failed.err
@@ -203,7 +203,7 @@ def test_a_rolling_restart_stops_at_a_node_that_stays_down_and_checks_again_on_r
 
 def test_a_playbook_that_failed_with_a_node_down_is_resumed(machines: ThreeNodes, server: SshServer) -> None:
     before, here = pids(machines.data), ("-C", "here", "-y")
-    server.program("systemctl", systemctl_of(machines, "$node stop $here"))
+    server.program("systemctl", systemctl_of(machines, "$node stop $here --blocking"))
     machines("playbook", "run", "rolling-restart", *here, code=1)
     server.program("systemctl", systemctl_of(machines))
     assert None in pids(machines.data)
@@ -237,7 +237,7 @@ def test_a_new_topic_gets_more_replicas_in_the_same_run(three: ThreeNodes) -> No
 
 
 def test_playbooks_that_wait_for_a_stopped_broker_are_not_refused(three: ThreeNodes) -> None:
-    three("node", "stop", "3", "--data", three.data)
+    three("node", "stop", "3", "--blocking", "--data", three.data)
     try:
         wait_until(lambda: 3 in three.fenced_brokers(), "the cluster to notice")
         for playbook in (("preferred-leaders",), ("add-broker-and-rebalance", "-p", "node=3")):

@@ -26,7 +26,7 @@ def folder(tmp_path_factory, written_ms):
         folder.admin("topic", "create", *AGES_MS, "--replica-assignment", "1:2", "--config", "min.insync.replicas=2")
         for topic, age_ms in AGES_MS.items():
             write(folder.address, topic, [Stored(0, None, b"a", timestamp=written_ms - age_ms)])
-        folder.manage("node", "stop", 2)
+        folder.manage("node", "stop", 2, "--blocking")
         admin = AdminClient({"bootstrap.servers": folder.address})
         for topic in AGES_MS:
             write(folder.address, topic, [Stored(0, None, b"b", timestamp=written_ms + 1)], acks=1)

@@ -27,7 +27,7 @@ def test_growth_without_consent_moves_nothing_and_a_loss_is_named(folder):
     folder.admin("topic", "alter", "__consumer_offsets", "--replication-factor", 3, "-y")
     assert "1 topic with one replica" in folder.admin("cluster", "health", "--wait").out
 
-    folder.manage("node", "stop", 1)
+    folder.manage("node", "stop", 1, "--blocking")
     shutil.rmtree(folder.path / "node-1")
     started = folder.up()
     assert "continue empty from offset 0: jobs:0\n" in started

@@ -28,7 +28,7 @@ def run_staging_copy(folder, path, live_id):
     """Copy the folder one stopped node at a time, run the copy, and shorten the retention there."""
     shutil.copytree(folder.path, path, ignore=lambda at, names: [name for name in names if name.startswith("node-")])
     for node in (1, 2, 3):
-        folder.manage("node", "stop", node)
+        folder.manage("node", "stop", node, "--blocking")
         shutil.copytree(folder.path / f"node-{node}", path / f"node-{node}")
         folder.manage("node", "start", node, "--detach")
         folder.wait_in_sync()

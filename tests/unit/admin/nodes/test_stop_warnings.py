@@ -52,13 +52,22 @@ def test_partitions_that_go_offline_or_refuse_writes_are_counted():
     ]
 
 
-def test_only_a_terminal_is_asked(monkeypatch):
-    monkeypatch.setattr(confirm, "agreed", lambda question: False)
-    confirm_outage(["an outage"], yes=False)
-    monkeypatch.setattr(confirm, "can_ask", lambda: True)
-    confirm_outage(["an outage"], yes=True)
-    with pytest.raises(Declined, match="no node was stopped"):
-        confirm_outage(["an outage"], yes=False)
+@pytest.mark.parametrize(
+    ("answer", "yes", "blocking", "stops"),
+    [
+        (None, False, False, False),
+        (None, True, False, False),
+        (None, False, True, True),
+        (False, False, False, False),
+        (True, False, False, True),
+        (True, True, False, False),
+    ],
+)
+def test_an_outage_needs_blocking_or_an_answer(monkeypatch, answer, yes, blocking, stops):
+    monkeypatch.setattr(confirm, "can_ask", lambda: answer is not None)
+    monkeypatch.setattr(confirm, "agreed", lambda question: answer)
+    with nullcontext() if stops else pytest.raises(Declined):
+        confirm_outage(["an outage"], yes=yes, blocking=blocking)
 
 
 def test_a_running_node_that_lacks_its_vote_does_not_keep_the_quorum(tmp_path, monkeypatch):
