@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 from functools import partial
 
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.changes.guard import GuardDecision, GuardVerdict, by_kind, decide, harm_sentences
+from logctl.admin.changes.guard import NONE, GuardDecision, GuardVerdict, by_kind, decide, harm_sentences
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.preview import SHELL_HINT, preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
@@ -25,7 +25,8 @@ def confirm(run: ChangeRun, flags: ChangeFlags) -> Confirmation:
     """Return the answer to go ahead with. A question follows the preview; without a question only the warnings are
     printed, unless the preview is verbose or the plan is taken over. Raises Declined when the plan may not run."""
     answer = Confirmation(flags.yes, flags.confirmed, can_ask(), flags.allowed)
-    may_ask = answer.can_ask and not flags.yes and (run.plan.risk is not Risk.SAFE or run.session.guard != NONE)
+    is_guarded = run.session.cluster_guard(run.plan.cluster_id).level != NONE
+    may_ask = answer.can_ask and not flags.yes and (run.plan.risk is not Risk.SAFE or is_guarded)
     run.estimate(warnings_only=not (may_ask or flags.verbose or run.plan.is_taken_over))
     decision = run.guard_decision(answer)
     if decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME) or flags.verbose or run.plan.is_taken_over:
