@@ -18,7 +18,7 @@ from collections.abc import Callable, Collection, Generator, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
-from logctl.admin.changes.consequence import NOT_UNDONE, Severity, Source
+from logctl.admin.changes.consequence import NOT_UNDONE, Severity, Source, distinct, warning
 from logctl.admin.changes.consequence_classes import kind_rows
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
@@ -153,12 +153,8 @@ class ChangeRun:
     def guard_decision(self, answer: Confirmation) -> GuardDecision:
         """Return whether the change may run, must be confirmed first, or is refused."""
         self.estimate(warnings_only=True)
-        if self.plan.unprompted_refusal and not (answer.can_ask or self._was_asked):
-            answer = answer._replace(yes=True)  # so that the refusal does not advise -y, which would not help
         decision = guard_decision(self.session, self.plan, answer)
         self._was_asked |= decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
-        if (refusal := self.plan.unprompted_refusal) and decision.verdict is GuardVerdict.GO and not self._was_asked:
-            return GuardDecision(GuardVerdict.REFUSE, refusal.message, refusal.hint)
         return decision
 
     def events(self, answer: Confirmation) -> Generator[Event]:
@@ -254,10 +250,8 @@ class ChangeRun:
             return journal.resume(self.origin.resumes, circumstances, self.step_numbers)
         plan = self.whole_plan._replace(allowed=allowed)
         if self.origin.undoes:  # see `JournalledPlan.not_undone`
-            others = (warning for warning in plan.warnings if warning not in plan.not_undone)
-            left = tuple(entry for entry in plan.consequences if entry.kind == NOT_UNDONE)
             rest = (entry.sentence for entry in plan.consequences if entry.severity and entry.kind != NOT_UNDONE)
-            plan = plan._replace(warnings=plan.not_undone, consequences=left, summary=(*plan.summary, *others, *rest))
+            plan = plan._replace(consequences=plan.not_undone, summary=(*plan.summary, *rest))
         return journal.begin(plan, circumstances)
 
 
@@ -403,7 +397,7 @@ def _remaining_run(
     refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, source)
     refuse_other_services(plan, snapshot, source)
     left = remaining(plan, done, snapshot, begun)
-    plan = plan._replace(warnings=(*plan.warnings, *vanished_warnings(plan, snapshot)))
+    plan = plan.with_consequences(warning("topic-vanished", text) for text in vanished_warnings(plan, snapshot))
     for number in left.steps:
         if secrets_missing(plan.steps[number].arguments):
             raise UsageError(
@@ -436,12 +430,13 @@ def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
     snapshot = observe(session, wants := review_wants(due.steps))
     plan, indexes = reviewed(record, due, snapshot)
     plan = with_saved_deletions(with_claimed_author(plan, record), session)
-    warnings = [*due.warnings, *plan.warnings]
+    plan = plan._replace(consequences=distinct((*due.consequences, *plan.consequences)))
     is_saved = any(SAVE_FIRST in step.arguments for step in plan.steps)
     if not is_saved and any(step.arguments.get(AUTHOR_SAVES) for step in due.steps):
-        warnings.append("the plan's author would have saved the records in a backup store first; this run does not")
+        message = "the plan's author would have saved the records in a backup store first; this run does not"
+        plan = plan.with_consequences([warning("not-saved", message, "give this run the store in LOGCTL_BACKUP_STORE")])
     every = Remaining(tuple(range(len(plan.steps))))
-    run = ChangeRun(session, plan._replace(warnings=tuple(warnings)), claimed.origin, every)
+    run = ChangeRun(session, plan, claimed.origin, every)
     run.step_numbers = [claimed.due_numbers[index] for index in indexes]
     return _assessed(run, wants, snapshot)
 

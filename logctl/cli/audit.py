@@ -31,6 +31,7 @@ from logctl.cli.audit_rules import rules_command
 from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
 from logctl.cli.shell.registered import add_changes
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed, StalePlan
 
 if TYPE_CHECKING:
@@ -322,7 +323,9 @@ def _carry_out(
             run = plan(session, current, Origin(call.flags.command))
         except (Declined, OperationFailed, StalePlan) as error:
             if wanted == "last" and record.is_shared:
-                meaning = "'last' is this machine's last change; `logctl audit list` has the ids of everyone's changes"
+                meaning = (
+                    f"'last' is this machine's last change; {Command('audit list')} has the ids of everyone's changes"
+                )
                 error.hint = "; ".join(filter(None, [error.hint, meaning]))
             raise
         return carry_out(run, call.flags)

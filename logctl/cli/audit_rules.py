@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from logctl.cli.shell import output
 from logctl.cli.shell.command import cluster_command
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound
 
 if TYPE_CHECKING:
@@ -26,5 +27,5 @@ def rules_command(session: Session) -> None:
     from logctl.admin.rules.shared_rules import present_text
 
     if (text := present_text(session)) is None:
-        raise NotFound("the cluster has no rules", "publish rules with `logctl audit share --rules FILE`")
+        raise NotFound("the cluster has no rules", f"publish rules with {Command('audit share --rules FILE')}")
     output.write_data("".join(f"{neutral_text(line)}\n" for line in text.splitlines()))

@@ -11,6 +11,7 @@ import typer
 
 from logctl.cli.shell.output import note, warn
 from logctl.cli.shell.prompts import ask_unseen
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.system import console
 from logctl.common.system.posix_only import require_posix
@@ -89,7 +90,7 @@ def register(app: typer.Typer) -> None:
 
 def _refuse_trace(is_given: bool) -> None:
     if is_given:
-        hint = "trace the dashboard's reads with `logctl dash observe --record FILE --trace`"
+        hint = f"trace the dashboard's reads with {Command('dash observe --record FILE --trace')}"
         raise UsageError("the dashboard cannot print a trace, because it fills the terminal", hint)
 
 
@@ -212,7 +213,7 @@ def _check_terminal() -> None:
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise UsageError(
             "the dashboard needs a terminal",
-            "in scripts and pipes, use `logctl cluster health` or `logctl group lag` instead of the dashboard",
+            f"in scripts and pipes, use {Command('cluster health')} or {Command('group lag')} instead of the dashboard",
         )
     if not sys.stderr.isatty():
         raise UsageError("the dashboard needs standard error to be a terminal", "leave out 2>FILE")

@@ -23,6 +23,7 @@ from logctl.cli.shell.command import (
 )
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Allow
+from logctl.common.advice import Command
 from logctl.common.errors import Declined
 
 if TYPE_CHECKING:
@@ -382,7 +383,9 @@ def _takes_edit(record: PlaybookRecord, call: CommonOptions) -> bool:
     edited = f"{record.path} was edited after the run began"
     if can_ask() and not call.flags.yes:
         return approved(f"{edited}. Continue with the edited file?", record.context or record.bootstrap)
-    output.warn(f"{edited}, and the run ignores the edit; to use it: `logctl playbook resume {record.run_id} --reload`")
+    output.warn(
+        f"{edited}, and the run ignores the edit; to use it: {Command(t'playbook resume {record.run_id} --reload')}"
+    )
     return False
 
 
@@ -402,7 +405,7 @@ def _planned_view(planned: PlaybookPlan) -> View:
         [planned_item(step) for step in planned.steps],
         playbook=planned.playbook.name,
         cluster_id=planned.cluster_id,
-        warnings=planned.whole().document_warnings(),
+        warnings=list(planned.whole().warnings),
     )
 
 

@@ -156,7 +156,7 @@ class ChangeAccount:
                 for event in self._reported()
             ],
             "notes": [*self.plan.notes, *(event.sentence for event in self.seen if event.sentence)],
-            "warnings": self.plan.document_warnings(),
+            "warnings": list(self.plan.warnings),
             **({"consequences": consequences} if consequences else {}),
             **({"remaining": remaining} if remaining else {}),
             "complete": not self.failed and not any(event.fails for event in self._remaining),

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.listings.wording import join_names
 
-_PARTITION: Final = re.compile(r"(?<=partition )[\w.-]+:\d+")
-_NUMBER: Final = re.compile(r"(?<= )-?\d+\b")
 _NAMES_SHOWN: Final = 20
 _PLURALS: Final = {
     "still-committing": (
@@ -21,31 +18,6 @@ _PLURALS: Final = {
     "topic-written": ("topic", "topics {names} were written recently; {effect}"),
 }
 """By kind of consequence: the field with the resource's name, and the message for several resources."""
-
-
-def unstated_warnings(warnings: Iterable[str], consequences: Collection[Consequence]) -> list[str]:
-    """Return the warnings that none of the consequences states, each once."""
-    messages = {entry.message for entry in consequences}
-    replaced = {text for entry in consequences for text in entry.replaces}
-    return [text for text in dict.fromkeys(warnings) if text not in messages and text not in replaced]
-
-
-def merged_by_partition(warnings: Iterable[str]) -> list[str]:
-    """Merge the warnings that differ only in their partition and figures. The first stays, names the partitions of the
-    others, and says whether its figures are true of those too."""
-    similar: dict[str, list[tuple[str, str]]] = {}
-    for text in warnings:
-        partition = _PARTITION.search(text)
-        wording = _NUMBER.sub("", _PARTITION.sub("", text, count=1)) if partition else text
-        similar.setdefault(wording, []).append((partition[0] if partition else "", text))
-    merged = []
-    for (first, text), *rest in similar.values():
-        equal = {name: None for name, other in rest if other.replace(name, first, 1) == text and name != first}
-        different = {name: None for name, other in rest if other.replace(name, first, 1) != text}
-        clauses = [f"likewise for {join_names(equal)}"] if equal else []
-        clauses += [f"with other numbers also for {join_names(different)}"] if different else []
-        merged.append("; ".join((text, *clauses)))
-    return merged
 
 
 def merged_by_kind(consequences: Iterable[Consequence]) -> list[Consequence]:

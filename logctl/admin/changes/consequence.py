@@ -21,6 +21,8 @@ BROKER_LOAD: Final = "broker-load"
 BROKER_CHART: Final = "broker-chart"
 """A terminal draws the field `brokers` of this kind as bars, in place of the rows of BROKER_LOAD."""
 
+_LOSSES: Final = ("topic-deleted", "records-deleted", "records-compacted")
+
 
 class Severity(IntEnum):
     NOTE = 0
@@ -64,8 +66,7 @@ class Consequence(NamedTuple):
     'orders', 'records': 40}.
 
     `message` says the same in one sentence, `advice` how to avoid the consequence. Consequences with a `label`, such as
-    'Loses access', are shown as aligned rows. `replaces`: the warnings of the plan that say the same without figures;
-    text leaves them out, and JSON keeps them.
+    'Loses access', are shown as aligned rows.
     """
 
     kind: str
@@ -74,7 +75,6 @@ class Consequence(NamedTuple):
     fields: Mapping[str, Any] = MappingProxyType({})
     advice: str = ""
     label: str = ""
-    replaces: tuple[str, ...] = ()
     urgency: Urgency = Urgency.USUAL
     source: Source = Source.PLANNER
 
@@ -143,12 +143,23 @@ def distinct(consequences: Iterable[Consequence]) -> tuple[Consequence, ...]:
     return tuple(first.values())
 
 
+def worst_first(consequences: Iterable[Consequence]) -> tuple[Consequence, ...]:
+    """Return the warnings by their urgency, each loss of records before its equals, and then the notes."""
+    return tuple(
+        sorted(consequences, key=lambda one: (-one.severity, one.urgency, not one.severity or one.kind not in _LOSSES))
+    )
+
+
 def warning(kind: str, message: str, advice: str = "", **fields: Any) -> Consequence:
     return Consequence(kind, Severity.WARNING, message, fields, advice)
 
 
 def note(kind: str, message: str, advice: str = "", **fields: Any) -> Consequence:
     return Consequence(kind, Severity.NOTE, message, fields, advice)
+
+
+def not_undone(sentences: Iterable[str]) -> tuple[Consequence, ...]:
+    return tuple(warning(NOT_UNDONE, sentence) for sentence in dict.fromkeys(sentences))
 
 
 def unknown(message: str, **fields: Any) -> Consequence:

@@ -20,7 +20,6 @@ class ConsequenceClass(StrEnum):
     ASKED = "asked"
     """The command asks for this, so the preview shows it, and -y confirms it."""
     ADVICE = "advice"
-    TODO = "todo"
 
     @property
     def refuses(self) -> bool:
@@ -57,7 +56,7 @@ def kind_rows() -> dict[str, KindRow]:
 def class_of(kind: str) -> ConsequenceClass:
     """Return the class of a kind. A kind without a row counts as harm, so that a missing row lets nothing pass."""
     row = kind_rows().get(kind)
-    return row.category if row else ConsequenceClass.TODO
+    return row.category if row else ConsequenceClass.HARM
 
 
 def allowed_kinds(words: Iterable[str]) -> frozenset[str]:

@@ -34,7 +34,7 @@ class Effect(NamedTuple):
     """One thing that a step does. A step has the highest risk of its effects."""
 
     risk: Risk = Risk.SAFE
-    warning: Consequence | str = ""
+    warning: Consequence | None = None
     resource: Resource | None = None
     """The existing resource that is changed, if a site's rules can protect such a resource."""
     deletes: bool = False

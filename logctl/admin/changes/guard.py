@@ -210,8 +210,7 @@ def _confirmation_needed(plan: Plan, inputs: GuardInputs) -> GuardDecision:
             return GuardDecision(GuardVerdict.ASK_NAME, name=name)
         sentence = f"cannot {plan.title} without --confirm; -y is not enough for this change"
         return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(inputs)}", f"add --confirm {name}")
-    is_doubtful = plan.is_taken_over or any(part.needs_confirmation for part in (plan, *plan.stages))
-    if inputs.yes or (inputs.level == NONE and not risky and not is_doubtful):
+    if inputs.yes or (inputs.level == NONE and not risky and not plan.is_taken_over):
         return GuardDecision(GuardVerdict.GO)
     if inputs.interactive:
         return GuardDecision(GuardVerdict.ASK)

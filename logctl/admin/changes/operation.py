@@ -13,7 +13,7 @@ from itertools import chain
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol, runtime_checkable
 
-from logctl.admin.changes.consequence import Consequence, Severity, Source, distinct
+from logctl.admin.changes.consequence import NOT_UNDONE, Consequence, Severity, Source, distinct, worst_first
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic, merged
 from logctl.admin.contexts.session import Session
@@ -93,8 +93,6 @@ class StateFiles(NamedTuple):
     declared: Collection[Resource] = ()
     adopted_topics: Sequence[Topic] = ()
     """The existing topics that the files declare, and that the last apply did not."""
-    consequences: tuple[Consequence, ...] = ()
-    unprompted_refusal: LogctlError | None = None
 
 
 class Plan(NamedTuple):
@@ -104,7 +102,6 @@ class Plan(NamedTuple):
     changes: tuple[Change, ...] = ()
     steps: tuple[Step, ...] = ()
     notes: tuple[str, ...] = ()
-    warnings: tuple[str, ...] = ()
     cluster_id: str | None = None
     wants: SnapshotRequest = SnapshotRequest()
     summary: tuple[str, ...] = ()
@@ -126,17 +123,11 @@ class Plan(NamedTuple):
     """The plan rests on journal entries of another machine, so it is always shown and confirmed."""
     refusal: LogctlError | None = None
     """Why a part of the request is left out. It gives a dry run or an undo its exit code, and is not stored."""
-    needs_confirmation: bool = False
-    """The operator may not have meant this plan, so it is confirmed even if its steps are safe; not stored."""
     state_files: StateFiles | None = None
     stored_in: Literal["file", "journal"] | None = None
     """Where the plan was read from, if it was planned earlier."""
     undoes: str | None = None
     """The id of the journalled plan that this plan takes back; not stored."""
-    not_undone: tuple[str, ...] = ()
-    """Those warnings of an undo that name what the undo leaves as it is."""
-    assessed_warnings: tuple[str, ...] = ()
-    """Those warnings that the last assessment has added, and that the next assessment replaces."""
     effects: tuple[Effect, ...] = ()
     transitions: tuple[TopicTransition, ...] = ()
     """The assessment adds the effects and the topics' transitions, step by step. Neither is stored."""
@@ -162,16 +153,20 @@ class Plan(NamedTuple):
             and not any(estimate.supersedes(entry) for estimate in by_kind.get(entry.kind, ()))
         )
         new = (entry._replace(source=Source.ESTIMATE) for entry in estimates if entry.severity >= lowest)
-        return self._replace(consequences=(*new, *kept), estimated=lowest)
+        return self._replace(consequences=worst_first((*new, *kept)), estimated=lowest)
 
     def list_limit(self, usual: int) -> int:
         """Return how many items of a list an estimate examines. A plan of state files is reviewed whole."""
         return sys.maxsize if self.state_files else usual
 
     @property
-    def unprompted_refusal(self) -> LogctlError | None:
-        """The refusal that applies unless the operator confirms the plan at a prompt."""
-        return self.state_files.unprompted_refusal if self.state_files else None
+    def warnings(self) -> tuple[str, ...]:
+        """The sentences of the consequences that are warnings, as JSON has them."""
+        return tuple(dict.fromkeys(entry.sentence for entry in self.consequences if entry.severity))
+
+    @property
+    def not_undone(self) -> tuple[Consequence, ...]:
+        return tuple(entry for entry in self.consequences if entry.kind == NOT_UNDONE)
 
     @property
     def risk(self) -> Risk:
@@ -195,12 +190,6 @@ class Plan(NamedTuple):
         missing = sorted(self.implied - {change.resource for change in self.changes})
         return self._replace(changes=(*self.changes, *(Change(resource, {}, {}) for resource in missing)))
 
-    def document_warnings(self) -> list[str]:
-        """Return the `warnings` of JSON output: the plan's own, then the consequences that are warnings."""
-        warnings = (entry for entry in self.consequences if entry.severity is Severity.WARNING)
-        sentences = dict.fromkeys(entry.sentence for entry in warnings)
-        return [*self.warnings, *(sentence for sentence in sentences if sentence not in self.warnings)]
-
     def document(self) -> dict[str, Any]:
         """Return the plan as a JSON document without secrets. `plan_files.py` reads the document to carry out the plan
         later."""
@@ -211,8 +200,6 @@ class Plan(NamedTuple):
             aims["reverted_drift"] = list(files.chosen_reverts)
         if self.allowed:
             aims["allowed"] = sorted(self.allowed)
-        if self.assessed_warnings:
-            aims["assessed_warnings"] = self.assessed_warnings
         document: dict[str, Any] = concealed(
             {
                 "logctl_plan": PLAN_VERSION,
@@ -224,7 +211,7 @@ class Plan(NamedTuple):
                 ],
                 "steps": [_step_document(step) for step in self.steps],
                 "notes": self.notes,
-                "warnings": self.document_warnings(),
+                "warnings": list(self.warnings),
                 "wants": _wants_document(self.wants),
                 **({"summary": self.summary} if self.summary else {}),
                 **({"consequences": [entry.document() for entry in self.consequences]} if self.consequences else {}),
@@ -292,15 +279,12 @@ def merge_plans(title: str, plans: Sequence[Plan], cluster_id: str | None = None
         changes=tuple(changes.values()),
         steps=tuple(steps),
         notes=tuple(note for plan in plans for note in plan.notes),
-        warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
         consequences=distinct(entry for plan in plans for entry in plan.consequences),
         allowed=frozenset().union(*(plan.allowed for plan in plans)),
         cluster_id=cluster_id,
         wants=wants._replace(settings=settings, configs=wants.configs or settings != wants.settings),
         summary=tuple(line for plan in plans for line in plan.summary),
         aims=_merged_aims([{}, *(plan.aims for plan in plans)]),
-        needs_confirmation=any(plan.needs_confirmation for plan in plans),
-        not_undone=tuple(sentence for plan in plans for sentence in plan.not_undone),
     )
 
 

@@ -65,8 +65,7 @@ def plan_from(document: object, where: str) -> Plan:
         changes=tuple(_change(entry) for entry in node["changes"].each()),
         steps=tuple(_step(entry) for entry in node["steps"].each()),
         notes=node["notes"].texts(),
-        warnings=_own_warnings(node),
-        consequences=tuple(_planned_consequences(node)),
+        consequences=(*_planned_consequences(node), *_unclassed_warnings(node, assessed)),
         allowed=frozenset(allowed),
         cluster_id=node["cluster_id"].text_or_none(),
         wants=_wants(node["wants"]),
@@ -74,7 +73,6 @@ def plan_from(document: object, where: str) -> Plan:
         services=_named_texts(node["services"]),
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
         aims=aims,
-        assessed_warnings=assessed,
         state_files=files if state_file_owners(node["title"].text()) else None,
     ).with_implied_changes()
 
@@ -90,14 +88,14 @@ def state_file_owners(title: str) -> list[str]:
     return title.removeprefix(lead).split(" and owner ") if title.startswith(lead) else []
 
 
-def _own_warnings(plan: _Node) -> tuple[str, ...]:
-    """Return the warnings that do not repeat a consequence. Consequences are computed anew, with current figures."""
-    repeated = set()
+def _unclassed_warnings(plan: _Node, assessed: Sequence[str]) -> Iterator[Consequence]:
+    """Yield the planner's warnings of a plan up to format version 8, which has only their sentences."""
+    repeated = set(assessed)
     for entry in plan["consequences"].each():
         kind, message, advice, label = (str(entry[name].value or "") for name in ("kind", "message", "advice", "label"))
         if entry["severity"].value == "warning":
             repeated.add(warning(kind, message, advice)._replace(label=label).sentence)
-    return tuple(text for text in plan["warnings"].texts() if text not in repeated)
+    yield from (warning("stored-warning", text) for text in plan["warnings"].texts() if text not in repeated)
 
 
 def _planned_consequences(plan: _Node) -> Iterator[Consequence]:

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.action import action_facts
-from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
+from logctl.admin.changes.brief_warnings import merged_by_kind
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, Source, Urgency
 from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step
@@ -150,7 +150,7 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str | None = SHELL_HINT,
         tables.append(table)
         plan = plan._replace(
             steps=(plan.steps[0]._replace(sentence=sentence),),
-            consequences=tuple(entry for entry in plan.consequences or () if entry.kind not in _IN_GROUP_TABLE),
+            consequences=tuple(entry for entry in plan.consequences if entry.kind not in _IN_GROUP_TABLE),
         )
     if not verbose and _only_deletes_described_topics(plan):
         sentence = f"delete these {len(plan.steps)} topics and every record in them"
@@ -166,7 +166,7 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str | None = SHELL_HINT,
     return Preview(
         plan.title,
         verdict,
-        consequence_lines(plan.consequences or (), plan.warnings, more),
+        consequence_lines(plan.consequences, more),
         steps,
         [_shown_table(table, more) for table in tables],
         _difference_lines(changes) if verbose else [],
@@ -215,16 +215,14 @@ def _is_absent(state: Mapping[str, Any] | None) -> bool:
 def _only_deletes_described_topics(plan: Plan) -> bool:
     """Return whether the plan has several steps, each of which only deletes a topic that a consequence names."""
     saves_topics = any(SAVE_FIRST in step.arguments for step in plan.steps)
-    return not saves_topics and 1 < len(plan.steps) == sum(
-        entry.kind == "topic-deleted" for entry in plan.consequences or ()
-    )
+    return not saves_topics and 1 < len(plan.steps) == sum(entry.kind == "topic-deleted" for entry in plan.consequences)
 
 
 def note_sentences(plan: Plan) -> list[str]:
     """Return the plan's notes. They end in 'nothing to do', unless a plan without steps misses its aim."""
     ending = (
         "nothing changes"
-        if not plan.steps and any(one.source is Source.ESTIMATE for one in plan.consequences)
+        if not plan.steps and any(plan.state_files or one.source is Source.ESTIMATE for one in plan.consequences)
         else "nothing to do"
     )
     return [f"{note}; {ending}" for note in plan.notes]
@@ -244,9 +242,7 @@ def verdict_of(plan: Plan) -> str:
     return undo if plan.risk is Risk.SAFE else f"{plan.risk.name.lower()}, {undo}"
 
 
-def consequence_lines(
-    consequences: Iterable[Consequence], warnings: Iterable[str] = (), more: str | None = None
-) -> list[PreviewLine]:
+def consequence_lines(consequences: Iterable[Consequence], more: str | None = None) -> list[PreviewLine]:
     """Return the warnings, the labelled rows, the harmless warnings and the notes; each sentence once. `more`: the hint
     below a list that was cut; None cuts nothing."""
     entries = {
@@ -255,10 +251,8 @@ def consequence_lines(
         if more is None or not _is_idle_chart(entry)
     }
     has_chart = any(entry.kind == BROKER_CHART for entry in entries.values())
-    unstated = unstated_warnings(warnings, entries.values())
-    others = [Consequence("", Severity.WARNING, text) for text in (merged_by_partition(unstated) if more else unstated)]
     groups: dict[tuple[int, str], list[Consequence]] = {}
-    for entry in (*(merged_by_kind(entries.values()) if more else entries.values()), *others):
+    for entry in merged_by_kind(entries.values()) if more else entries.values():
         rank = 1 if entry.label else 3 if entry.severity is Severity.NOTE else 2 if entry.urgency is Urgency.LAST else 0
         groups.setdefault((rank, entry.label), []).append(entry)
     label_cells = max((len(label) for _, label in groups), default=0) + 2
@@ -307,13 +301,11 @@ def _with_chart(line: PreviewLine, entry: Consequence, *, is_verbose: bool) -> P
 def warning_sentences(plan: Plan) -> list[str]:
     """Return the warnings of a plan that is carried out without a preview, each with its advice, the worst first. Those
     of state files are never cut, because they stand in a job's log."""
-    entries = [entry for entry in plan.consequences or () if entry.severity is Severity.WARNING]
+    entries = [entry for entry in plan.consequences if entry.severity is Severity.WARNING]
     harmful = [entry for entry in entries if entry.urgency is not Urgency.LAST]
     sentences = list(dict.fromkeys(entry.sentence for entry in merged_by_kind(harmful)))
     if len(sentences) > _SHOWN + 1 and not plan.state_files:
         sentences[_SHOWN:] = [f"and {len(sentences) - _SHOWN:,} more warnings; {SHELL_HINT}"]
-    stated = [*entries, *(plan.state_files.consequences if plan.state_files else ())]
-    sentences += merged_by_partition(unstated_warnings(plan.warnings, stated))
     return sentences + [entry.sentence for entry in entries if entry.urgency is Urgency.LAST]
 
 
@@ -372,7 +364,7 @@ def _shown_table(
 def _without_tabled(plan: Plan, tabled: set[Resource]) -> Plan:
     """Return the plan with shorter sentences for the steps whose offsets or settings a table shows, and for
     the creation of a topic that a consequence describes."""
-    is_described = any(entry.kind == "topic-created" for entry in plan.consequences or ())
+    is_described = any(entry.kind == "topic-created" for entry in plan.consequences)
 
     def shortened(step: Step) -> Step:
         if is_described and len(plan.steps) == 1 and not step.arguments.get("assignment"):

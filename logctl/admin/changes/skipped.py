@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from logctl.admin.changes.consequence import Consequence
+from logctl.admin.changes.consequence import Consequence, not_undone
 from logctl.admin.changes.operation import Operation, Plan, SimpleOperation
 from logctl.admin.changes.resource_kinds import plan_kinds
 from logctl.admin.changes.snapshot import Resource, Snapshot
@@ -32,16 +32,14 @@ def without_skipped(plan: Plan, skipped: Skipped) -> Plan:
     return plan._replace(
         changes=tuple(change for change in plan.changes if change.resource not in skipped),
         wants=plan.wants._replace(settings=settings),
-        warnings=(*plan.warnings, *(reason.sentence for reason in skipped.values())),
-    )
+    ).with_consequences(skipped.values())
 
 
 def reporting_skipped(undo: Operation, skipped: Skipped) -> Operation:
     """Return the undo that reports these resources as not undone."""
-    kept = tuple(reason.sentence for reason in skipped.values())
+    kept = not_undone(reason.sentence for reason in skipped.values())
 
     def plan(snapshot: Snapshot) -> Plan:
-        planned = undo.plan(snapshot)
-        return planned._replace(warnings=(*planned.warnings, *kept), not_undone=(*planned.not_undone, *kept))
+        return undo.plan(snapshot).with_consequences(kept)
 
     return SimpleOperation(undo.wants(), plan) if kept else undo

@@ -43,15 +43,12 @@ def assess(plan: Plan, session: Session, wants: SnapshotRequest, seen: Snapshot)
 
 def assess_from(plan: Plan, session: Session, read: Observe, forecast: TopicForecast | None) -> Plan:
     """Do the same as `assess` in the cluster that `read` and the forecast show."""
-    outdated = {*plan.assessed_warnings}
-    own = dict.fromkeys(warning for warning in plan.warnings if warning not in outdated)
     planned = tuple(entry for entry in plan.consequences if entry.source is Source.PLANNER)
-    plan = with_effects(plan._replace(warnings=tuple(own), consequences=planned, estimated=None), read, forecast)
+    plan = with_effects(plan._replace(consequences=planned, estimated=None), read, forecast)
     for kind in plan_kinds(plan):
         if kind.check_steps:
             plan = kind.check_steps(plan, session, read)
-    plan = as_assessed(plan, planned)
-    return plan._replace(assessed_warnings=tuple(warning for warning in plan.warnings if warning not in own))
+    return as_assessed(plan, planned)
 
 
 def as_assessed(plan: Plan, earlier: Iterable[Consequence]) -> Plan:
@@ -79,10 +76,8 @@ def with_effects(plan: Plan, read: Observe, forecast: TopicForecast | None) -> P
         steps.append(rated)
         effects += own_effects
         transitions += forth
-    texts = (effect.warning for effect in effects if effect.warning and isinstance(effect.warning, str))
-    warnings = tuple(dict.fromkeys((*plan.warnings, *texts)))
-    plan = plan.with_consequences(effect.warning for effect in effects if not isinstance(effect.warning, str))
-    return plan._replace(steps=tuple(steps), warnings=warnings, effects=tuple(effects), transitions=tuple(transitions))
+    plan = plan.with_consequences(effect.warning for effect in effects if effect.warning)
+    return plan._replace(steps=tuple(steps), effects=tuple(effects), transitions=tuple(transitions))
 
 
 def _rated[StepT: (Step, Undo)](step: StepT, context: StepContext) -> tuple[StepT, list[Effect]]:

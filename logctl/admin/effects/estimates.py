@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.changes.aims import check_aims
-from logctl.admin.changes.consequence import GUARDING_RECORDS, NOTES_ONLY, Consequence, unknown, warning
+from logctl.admin.changes.consequence import GUARDING_RECORDS, NOTES_ONLY, Consequence, unknown, warning, worst_first
 from logctl.admin.changes.drift import LASTING_KINDS
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences, Estimator, resource_kind
@@ -19,7 +19,6 @@ _TIMEOUT_S: Final = 5.0
 _STATE_TIMEOUT_MAX_S: Final = 30.0
 _STATE_CHANGE_S: Final = 0.2
 """The estimates for state files examine every change, so their time grows with the plan."""
-_LOSSES: Final = ("topic-deleted", "records-deleted", "records-compacted")
 
 
 def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False) -> tuple[Consequence, ...]:
@@ -27,9 +26,8 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
     The time that this takes does not count against the session's deadline.
 
     The consequences of a plan without steps are what remains of its aims."""
-    of_files = plan.state_files.consequences if plan.state_files else ()
     if not plan.steps:
-        return (*of_files, *(event.consequence for event in check_aims(plan, session)))
+        return tuple(event.consequence for event in check_aims(plan, session))
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
     estimators = dict.fromkeys(estimate for kind in dict.fromkeys(kinds) for estimate in _estimators(kind))
     if not plan.state_files and any(kind in LASTING_KINDS for kind in kinds):
@@ -42,11 +40,7 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
         if not (warnings_only and estimate in NOTES_ONLY)
         for consequence in _estimated(estimate, plan, session)
     ]
-    return tuple(sorted((*of_files, *consequences), key=_worst_first))
-
-
-def _worst_first(consequence: Consequence) -> tuple[int, ...]:
-    return -consequence.severity, consequence.urgency, not consequence.severity or consequence.kind not in _LOSSES
+    return worst_first(consequences)
 
 
 def _estimators(kind: str) -> list[Estimator]:

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 from logctl.admin.changes.action import action_facts
+from logctl.admin.changes.consequence import not_undone
 from logctl.admin.changes.operation import (
     SAVE_FIRST,
     Change,
@@ -90,8 +91,7 @@ class UndoPlan(NamedTuple):
             title=f"{undo.title}, to undo {record.plan_id}",
             undoes=record.plan_id,
             refusal=due.refusal,
-            warnings=(*undo.warnings, *due.not_undone),
-            not_undone=(*undo.not_undone, *due.not_undone),
+            consequences=(*undo.consequences, *due.not_undone),
             notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
         )
         return with_claimed_author(undo, record)
@@ -149,7 +149,7 @@ class UndoPlan(NamedTuple):
             names = with_noun("topic", [step.arguments["name"] for step in missing])
             message = f"plan {self.record.plan_id} is undone only in part, because only a restore brings back {names}"
             undo = undo._replace(refusal=PartialFailure(message, [], self._saved_hint(missing)))
-        return undo._replace(not_undone=(*left_out, *undo.not_undone))
+        return undo._replace(consequences=(*not_undone(left_out), *undo.consequences))
 
     def _saved_hint(self, steps: Iterable[Step]) -> str:
         """Return how a backup brings back the records that the steps deleted, or '' if no backup can."""
@@ -202,7 +202,7 @@ class UndoPlan(NamedTuple):
             changes=tuple(_reversed_change(change, state_of(snapshot, change.resource)) for change in changes),
             steps=tuple(_undo_step(plan, step) for step in kept),
             notes=() if steps else (self._nothing_to_undo(plan, snapshot),),
-            not_undone=(*dict.fromkeys(left_out), *unrecorded, *vanished_warnings(plan, snapshot)),
+            consequences=not_undone((*left_out, *unrecorded, *vanished_warnings(plan, snapshot))),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
             undoes=self.record.plan_id,
@@ -210,7 +210,7 @@ class UndoPlan(NamedTuple):
         for kind in dict.fromkeys(change.resource.kind for change in changes):
             if fit_undo := resource_kind(kind).fit_undo:
                 undo = fit_undo(undo, snapshot)
-        return undo._replace(warnings=undo.not_undone)
+        return undo
 
     def _nothing_to_undo(self, plan: Plan, snapshot: Snapshot) -> str:
         """Return the note of an undo without steps, with the reason."""

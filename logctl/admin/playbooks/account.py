@@ -59,7 +59,7 @@ def consequences_text(plan: PlaybookPlan, width: int | None, *, verbose: bool, l
     """Return the consequences and the warnings of all steps, followed by an empty line. Notes that repeat a `listed`
     sentence are left out."""
     kept = (entry for entry in plan.consequences if entry.severity is Severity.WARNING or entry.message not in listed)
-    lines = consequence_lines(kept, plan.warnings, None if verbose else SHELL_HINT)
+    lines = consequence_lines(kept, None if verbose else SHELL_HINT)
     return lines_text(lines, width, "  ") + "\n" if lines else ""
 
 

@@ -121,17 +121,13 @@ class PlaybookPlan(NamedTuple):
             ),
         )
 
-    @property
-    def warnings(self) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(text for one in self.steps if one.plan is not None for text in one.plan.warnings))
-
     def whole(self, verb: str = "run") -> Plan:
         """All changes as one plan, which the context's guard decides about."""
         plans = [one.plan for one in self.steps if one.plan is not None]
         later = (Step("playbook", one.title, {}, one.risk) for one in self.steps if one.state in (LATER, REMOTE))
         parts = (*plans, Plan("", steps=tuple(later)))
         merged = merge_plans(f"{verb} playbook {self.playbook.name}", parts)
-        whole = Plan(merged.title, merged.changes, merged.steps, warnings=self.warnings, cluster_id=self.cluster_id)
+        whole = Plan(merged.title, merged.changes, merged.steps, cluster_id=self.cluster_id)
         decided = (
             one.plan._replace(consequences=()) if one.is_forecast else one.plan for one in self.steps if one.plan
         )

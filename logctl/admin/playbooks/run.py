@@ -557,7 +557,7 @@ class PlaybookRun:
             if plan.is_foreign:
                 refuse_unshown(self._planned, one.done.key, run.plan)
             yield from self._carry_out(run, one.done.key)
-            stays.extend(run.plan.not_undone)
+            stays.extend(entry.sentence for entry in run.plan.not_undone)
         return "; ".join(dict.fromkeys(stays))
 
 

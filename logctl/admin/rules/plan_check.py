@@ -12,6 +12,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import JOURNAL_TOPIC, RULES_TOPIC, team_topics
 from logctl.admin.plugins import RuledAction
 from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, rules_files
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
@@ -52,7 +53,7 @@ def _client_hint(plan: Plan) -> str:
     if all(step.action == GROUP_READ.action for step in plan.steps):
         return "read with another group, or without a group"
     if all(step.action.startswith(_WRITES) for step in plan.steps):
-        return "the topic does not exist: check its name, or create it with `logctl topic create`"
+        return f"the topic does not exist: check its name, or create it with {Command('topic create')}"
     return ""
 
 

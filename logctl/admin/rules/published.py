@@ -11,16 +11,17 @@ from logctl.admin.journal.team_topics import RULES, RULES_TOPIC
 from logctl.admin.rules.applicable import rules_copy
 from logctl.admin.rules.rules_file import ProtectedResources, SiteRules, rules_in
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 
 DOCUMENT: Final = "rules"
 SOURCE: Final = "the cluster's rules"
-_PUBLISH: Final = "`logctl audit share --rules FILE` replaces the rules"
+_PUBLISH: Final = Command("audit share --rules FILE")
 _OWN_TOPIC: Final = ProtectedResources(
     {"topic": [RULES_TOPIC]},
     True,
-    "The topic holds the rules; `logctl audit unshare --rules-only` removes them.",
+    "The topic holds the rules; `audit unshare --rules-only` removes them.",
     SOURCE,
 )
 
@@ -56,11 +57,13 @@ def published_rules(cluster: Cluster) -> SiteRules | None:
         table = table_of(cluster, RULES)
         if table.has_copies and not table.names():
             return None
-        raise OperationFailed(f"{SOURCE} are missing from topic {RULES_TOPIC}; {_PUBLISH}")
+        raise OperationFailed(f"{SOURCE} are missing from topic {RULES_TOPIC}; {_PUBLISH} replaces the rules")
     try:
         rules = parsed_rules(text)
     except UsageError as error:
-        raise OperationFailed(f"the published rules are invalid ({error.message}); {_PUBLISH}") from error
+        raise OperationFailed(
+            f"the published rules are invalid ({error.message}); {_PUBLISH} replaces the rules"
+        ) from error
     keep_copy(cluster.cluster_id, text)
     return rules
 

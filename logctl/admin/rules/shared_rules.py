@@ -13,6 +13,7 @@ from hashlib import sha256
 from typing import Final, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.preview import INDENT, PreviewLine, diff_line
@@ -54,7 +55,8 @@ def rules_plan(session: Session, path: str | None) -> Plan:
     if not session.cluster.cluster_id:
         raise OperationFailed("rules are stored by cluster id, and this cluster reports no id")
     arguments, back = RulesArguments(text=text, replaces=present), RulesArguments(text=present, replaces=text)
-    plan = Plan(_sentence(arguments), warnings=tuple(warnings), cluster_id=session.cluster.cluster_id)
+    plan = Plan(_sentence(arguments), cluster_id=session.cluster.cluster_id)
+    plan = plan.with_consequences(warning("rule-not-shared", text) for text in warnings)
     step = Step(set_rules.name, plan.title, arguments, Risk.DISRUPTIVE)
     if text != present:
         change, wants = Change(_RESOURCE, _state(present), _state(text)), SnapshotRequest(resources=(_RESOURCE,))

@@ -16,6 +16,7 @@ from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_removed, 
 from logctl.admin.team.rights import is_team_acl
 from logctl.admin.users import users
 from logctl.client.admin.users import User
+from logctl.common.advice import Command
 
 # -- ACLs --------------------------------------------------------------------------------------------------------------
 
@@ -88,9 +89,9 @@ def plan_users(declared: Declared, snapshot: Snapshot, set_passwords: bool) -> K
 def _remedy_without_password(wanted: DeclaredUser, missing: Sequence[str], *, exists: bool) -> str:
     """Return how a user gets the missing credentials without a declared password. A command sets one named mechanism,
     and its default may differ from the declared mechanisms."""
-    options = [f" --mechanism {mechanism}" for mechanism in missing] if wanted.mechanisms else [""]
+    options = [["--mechanism", mechanism] for mechanism in missing] if wanted.mechanisms else [[]]
     commands = [
-        f"`logctl user {'alter' if exists or number else 'create'} {wanted.name}{option}`"
+        str(Command(t"user {'alter' if exists or number else 'create'} {wanted.name} {option}"))
         for number, option in enumerate(options)
     ]
     removal = f", or remove {' and '.join(missing)} from `mechanisms`" if exists else ""
@@ -174,5 +175,5 @@ def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot,
         else:
             for mechanism, count in managed.items():
                 credential = users.Credential(wanted.password, mechanism, wanted.iterations or count)
-                part.given.append(users.AlterUser(wanted.name, credential).plan(snapshot)._replace(warnings=()))
+                part.given.append(users.AlterUser(wanted.name, credential).plan(snapshot)._replace(consequences=()))
     return uncompared

@@ -22,12 +22,12 @@ from logctl.admin.state.compared import Compared
 from logctl.admin.state.drift_text import edit_row, kept_warning, refusal, reverted_warning
 from logctl.admin.state.lost_topics import recreation_warnings
 from logctl.admin.state.pruned import keep_pruned_records
-from logctl.admin.state.remarks import refused_if_outdated
+from logctl.admin.state.remarks import outdated_losses
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.team.field_values import SET, changed_values
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.tier.names import TOPIC_SWITCH
 from logctl.wire.primitives import uuid_text
 
@@ -69,14 +69,13 @@ def read_last_applied(
 
 
 def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
-    """Return the plan with its drift as consequences, and with the refusal for a run without a prompt."""
+    """Return the plan with its drift as consequences. Raises Declined for a revert that --on-drift forbids."""
     files = plan.state_files or StateFiles()
     drift = files.drift
     if drift is None:
         drift = _drift_of_saved_plan(plan, files, session)
-    if files.on_drift is None and plan.topics_losing_records:
-        files = refused_if_outdated(files)
-        plan = plan._replace(state_files=files)
+    if files.on_drift is None:
+        plan = plan.with_consequences(outdated_losses(plan))
     if not drift:
         return plan
     reverted = [entry for entry in drift if not entry.is_kept]
@@ -85,12 +84,10 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
         raise refusal("the plan would revert drift", undecided)
     at_risk = plan.topics_losing_records
     harms = {entry: _harm(entry, at_risk) for entry in reverted}
-    unconfirmed = {entry: harm for entry, harm in harms.items() if harm and not entry.is_chosen}
-    refused: Declined | None = None
-    if unconfirmed and files.on_drift is None and is_shared(session.cluster):
-        refused = refusal(f"a revert of drift {' and '.join(dict.fromkeys(unconfirmed.values()))}", [*unconfirmed])
+    unchosen = {entry for entry, harm in harms.items() if harm and not entry.is_chosen}
+    is_refused = bool(unchosen) and files.on_drift is None and is_shared(session.cluster)
     warnings = [
-        reverted_warning(entry, harms[entry], is_refused=refused is not None and entry in unconfirmed)
+        reverted_warning(entry, harms[entry], is_refused=is_refused and entry in unchosen)
         for entry in sorted(reverted, key=lambda entry: not harms[entry])
     ]
     edits = map(edit_row, files.edits if reverted else ())
@@ -102,15 +99,8 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
         for entry in drift
         if entry.is_kept
     ]
-    consequences = (
-        *recreation_warnings(drift, session),
-        *warnings,
-        *edits,
-        *kept,
-        *files.consequences,
-    )
-    files = files._replace(drift=drift, consequences=consequences)
-    return plan._replace(state_files=files._replace(unprompted_refusal=files.unprompted_refusal or refused))
+    plan = plan._replace(state_files=files._replace(drift=drift))
+    return plan.with_consequences((*recreation_warnings(drift, session), *warnings, *edits, *kept))
 
 
 def _harm(drift: Difference, at_risk: Collection[str]) -> str:

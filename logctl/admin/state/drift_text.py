@@ -14,12 +14,17 @@ from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.wording import join_names
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL
 from logctl.admin.team.field_values import OPTIONAL, PRIVATE
+from logctl.common.advice import Command
 from logctl.common.errors import Declined
 from logctl.common.patterns import matches
 from logctl.common.system.shell_words import quote
 
 REVERTIBLE_ADDITIONS: Final = ("topic", "quota", "user")
 """The kinds of which --revert-drift removes an added field. Services plan before the drift is known."""
+_CHOICES: Final = (
+    "a new plan with --on-drift keep applies only the files' edits, and prints the lines that adopt the drift; "
+    "--revert-drift KIND/NAME reverts the drift of one resource, and --on-drift revert that of all declared values"
+)
 _SHOWN: Final = 20
 _FOREIGN_SETTINGS: Final = {STRIMZI: "`spec.config`", TOPICCTL: "`spec.settings`"}
 _SECTIONS: Final = {"topic": "`configs`", "quota": "`limits`", "user": "`mechanisms`"}
@@ -74,19 +79,15 @@ def version_advice(subject: str, latest: int, declared: int, where: str) -> str:
     adoption = f"to adopt version {latest}, declare its schema at {where}"
     if declared > latest:
         return f"{adoption}; to register the declared schema again, apply the files"
-    deletion = f"`logctl schema delete {quote(subject)} --version {latest}`"
+    deletion = Command(t"schema delete {subject} --version {latest}")
     others = f", and likewise the other versions after {declared}" if latest > declared + 1 else ""
     return f"{adoption}; to soft-delete it, run {deletion}{others}"
 
 
 def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Consequence:
     message = f"this plan reverts drift{harm and f', which {harm}'}: {drift_sentence(drift)}"
-    advice = "--on-drift keep leaves drift"
-    if is_refused:
-        advice = "`state apply -y` refuses this revert without --on-drift"
-    elif drift.is_chosen:
-        advice = ""
-    return warning("changes-reverted", message, advice, **_fields(drift), refused=is_refused)._replace(
+    advice = _CHOICES if is_refused else "" if drift.is_chosen else "--on-drift keep leaves drift"
+    return warning("hotfix-reverted" if is_refused else "changes-reverted", message, advice, **_fields(drift))._replace(
         urgency=Urgency.FIRST if harm else Urgency.USUAL
     )
 
@@ -184,11 +185,7 @@ def _names(drift: Difference) -> tuple[str, str]:
 def refusal(reason: str, drift: Sequence[Difference]) -> Declined:
     """Return the error of an apply that needs a decision about this drift."""
     summary, sentences = f"nothing was changed, because {reason}", [*map(drift_sentence, drift)]
-    error = Declined(
-        f"{summary}: {join_names(sentences, _SHOWN)}",
-        "a new plan with --on-drift keep applies only the files' edits, and prints the lines that adopt the drift; "
-        "--revert-drift KIND/NAME reverts the drift of one resource, and --on-drift revert that of all declared values",
-    )
+    error = Declined(f"{summary}: {join_names(sentences, _SHOWN)}", _CHOICES)
     error.lines = (summary, *sentences)
     return error
 
@@ -222,7 +219,7 @@ def _adopting_edit(drift: Difference) -> str:
         return (
             f"add `- {drift.declaration}` to `{kind}s` of owner {drift.owner}"
             if drift.declaration
-            else f"copy its entry from `logctl state export` to a file of owner {drift.owner}"
+            else f"copy its entry from {Command('state export')} to a file of owner {drift.owner}"
         )
     if field == EXISTENCE:
         return f"remove the entry at {where}" + (", or replace it with the ACLs that stay" if kind == "acl" else "")

@@ -34,6 +34,7 @@ from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, literal_prefix, matches
 
@@ -147,7 +148,8 @@ def _settings_left_out(session: Session) -> Iterator[str]:
         described = describe_each(session.cluster, entities, session.deadline)
         names = [entity.name for entity, configs in described.answers.items() if any(one.is_set for one in configs)]
         if names := sorted([*names, *(entity.name for entity in described.missing)]):
-            yield f"{sentence}: {join_names(names, 10)}; show them with `logctl config list --{kind} NAME`"
+            listing = Command(t"config list --{kind} NAME")
+            yield f"{sentence}: {join_names(names, 10)}; show them with {listing}"
 
 
 def _of_service(

@@ -11,7 +11,6 @@ from logctl.admin.acls.acls import Grant
 from logctl.admin.changes.drift import EXISTENCE, OnDrift
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.declarations import identified_cluster
@@ -42,8 +41,8 @@ from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
 from logctl.client.description import description_of
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
-from logctl.common.system import shell_words
 
 
 class ImportAclFile(NamedTuple):
@@ -140,7 +139,7 @@ class ApplyFiles(NamedTuple):
         if last and ownership and services and self.on_drift == OnDrift.KEEP:
             services = self._keeping_drift(session, declared, services, last, ownership)
         state = state._replace(declared=declared, services=services, last_applied=last, ownership=ownership)
-        state = state._replace(on_drift=self.on_drift, reverts=self.reverts, command=self._command(session))
+        state = state._replace(on_drift=self.on_drift, reverts=self.reverts, command=self._command())
         return state._replace(has_password=refuse_unreadable, needs_passwords=self.needs_passwords)
 
     def explain_denial(self, error: AccessDenied, session: Session) -> None:
@@ -152,7 +151,7 @@ class ApplyFiles(NamedTuple):
         ):
             name_missing_rights(error, session, self._declared())
 
-    def _command(self, session: Session) -> str:
+    def _command(self) -> str:
         """Return the command that applies these files, with the options that decide what the command changes."""
         switches = {"--prune": self.prune, "--delete": self.delete, "--strimzi-users": self.strimzi_users}
         values = {
@@ -163,7 +162,7 @@ class ApplyFiles(NamedTuple):
         }
         words = [*self.paths, *(option for option, is_given in switches.items() if is_given)]
         words += (word for option, given in values.items() for value in given for word in (option, value))
-        return command_for(session.target, f"logctl state apply {shell_words.join(words)}")
+        return Command(t"state apply {words}").line
 
     def _declared(self) -> Declared:
         return load_state(
@@ -225,9 +224,9 @@ def _require_earlier_apply(ownership: Ownership, last: LastApplied) -> None:
     if is_first_apply(ownership, last):
         raise OperationFailed(
             "drift cannot be found, because no apply of these files is recorded",
-            "review `logctl state plan` without --fail-on-drift, and adopt hotfixes before you apply the files: the "
-            "first apply, also after a restore, gives back access that a hotfix has withdrawn; another machine sees an "
-            "apply only with a shared journal and the rights of `logctl acl preset team`",
+            f"review {Command('state plan')} without --fail-on-drift, and adopt hotfixes before you apply the files: "
+            "the first apply, also after a restore, gives back access that a hotfix has withdrawn; another machine "
+            f"sees an apply only with a shared journal and the rights of {Command('acl preset team')}",
         )
 
 

@@ -9,6 +9,7 @@ from typing import Annotated, Final, Literal, TypedDict
 from logctl.admin.listings.columns import plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import Command
 
 LintKind = Literal["error", "broken-rule", "warning", "undecided"]
 
@@ -47,7 +48,7 @@ def lint_view(findings: Sequence[LintFinding]) -> View:
     if counts["broken-rule"]:
         summary += f", {counted(counts['broken-rule'], 'broken rule')}"
     if undecided := {entry["name"] for entry in findings if entry["kind"] == "undecided"}:
-        summary += f"; only `logctl state plan` can decide {counted(len(undecided), 'rule')}"
+        summary += f"; only {Command('state plan')} can decide {counted(len(undecided), 'rule')}"
     if counts["error"] or counts["broken-rule"]:
         summary = f"error: the check has failed with {summary}"
     return LINT_FINDINGS.view(findings)._replace(lines=lines, footnotes=[summary])

@@ -9,9 +9,8 @@ from logctl.admin.changes.drift import Difference
 from logctl.admin.contexts.protection import only_backup_store
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.state.drift_text import by_whom
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 
 
 def recreation_warnings(drift: Sequence[Difference], session: Session) -> Iterator[Consequence]:
@@ -33,8 +32,7 @@ def _store_clause(session: Session) -> str:
     return "" if store else f", with the store in {BACKUP_STORE_VARIABLE}"
 
 
-def _replacement(session: Session, name: str) -> str:
-    """Return the quoted restore command. Only the operator's own store is named, because a journal can be forged."""
+def _replacement(session: Session, name: str) -> Command:
+    """Return the restore command. Only the operator's own store is named, because a journal can be forged."""
     store = only_backup_store(session.target, session.connection_settings)
-    options = shell_words.join([*(("--store", store) if store else ()), "--topic", name, "--replace"])
-    return f"`{command_for(session.target, f'logctl backup restore {options}')}`"
+    return Command(t"backup restore {['--store', store] if store else []} --topic {name} --replace")

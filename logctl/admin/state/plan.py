@@ -18,10 +18,11 @@ a topic are set and removed in one request.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.drift import ITERATIONS, Difference
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
@@ -46,7 +47,7 @@ from logctl.admin.state.owners import Ownership
 from logctl.admin.state.remarks import (
     first_access_warnings,
     first_apply_warnings,
-    of_outdated_checkout,
+    outdated_warning,
     regrant_warnings,
     repository_warnings,
     rival_warnings,
@@ -59,7 +60,7 @@ from logctl.admin.state.topic_plans import declared_topics, plan_topics
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
-from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 _PULL_FIRST: Final = "these files are older than the commit that was applied last; run `git pull` before you edit them"
 
@@ -167,34 +168,34 @@ class ApplyState(NamedTuple):
             command=self.command,
             declared={resource_of(item.kind, str(item.wanted)) for item in self.declared.items},
             adopted_topics=self._adopted_topics(snapshot, last),
-            consequences=(
+        )
+        return plan._replace(state_files=files).with_consequences(
+            (
+                *([outdated_warning(last, self.on_drift)] if plan.steps and last.commits.missing else ()),
+                *self._pruned_super_users(plan, snapshot),
                 *repository_warnings(self.ownership, last, has_steps=bool(plan.steps)),
                 *first_apply_warnings(edits, last, self.on_drift),
                 *first_access_warnings(edits, self.ownership, last, self.on_drift),
                 *regrant_warnings(self.declared, snapshot, last),
                 *superseding_warnings(resources, last),
                 *rival_warnings((*edits, *drift), last),
-                *files.consequences,
-            ),
+                *(warning("declaration-doubtful", text) for text in unused_reverts(drift, self.reverts)),
+            )
         )
-        files = files._replace(unprompted_refusal=self._super_user_refusal(plan, snapshot) or files.unprompted_refusal)
-        if plan.steps and last.commits.missing:
-            files = of_outdated_checkout(files, last)
-        return plan._replace(state_files=files, warnings=(*plan.warnings, *unused_reverts(drift, self.reverts)))
 
-    def _super_user_refusal(self, plan: Plan, snapshot: Snapshot) -> Declined | None:
-        """Return the refusal for a --prune without a prompt that deletes a super user, whom no revert brings back."""
+    def _pruned_super_users(self, plan: Plan, snapshot: Snapshot) -> Iterator[Consequence]:
+        """Yield a warning for each super user whom --prune deletes, and whom no revert brings back."""
         if self.declared.removals.deletes:
-            return None
+            return
         super_users = (snapshot.states.get(users.LOGIN_SETTINGS) or {}).get("super_users", ())
         for resource, _, after in plan.changes:
             if resource.kind == "user" and after is None and f"User:{resource.name}" in super_users:
-                return Declined(
-                    f"nothing was changed, because --prune would delete the super user {resource.name}",
-                    f"to keep the user, add `unmanaged: {{users: [{resource.name}]}}` to the file; otherwise run "
-                    f"`logctl user delete {resource.name}` first",
+                yield warning(
+                    "super-user-pruned",
+                    f"--prune would delete the super user {resource.name}",
+                    f"to keep the user, add `unmanaged: {{users: [{resource.name}]}}` to the file",
+                    user=resource.name,
                 )
-        return None
 
     def _with_apply_commands(self, drift: Sequence[Difference], parts: Sequence[KindPlan]) -> tuple[Difference, ...]:
         """Return the drift with the command that reaches each resource."""

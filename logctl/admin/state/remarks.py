@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.acls.acls import rules_seen
 from logctl.admin.acls.overruling import regranted
 from logctl.admin.acls.rules import rule_of_text
-from logctl.admin.changes.consequence import Consequence, Severity, Urgency, warning
+from logctl.admin.changes.consequence import Consequence, Urgency, distinct, warning
 from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
@@ -25,7 +25,7 @@ from logctl.admin.state.owners import Ownership
 from logctl.admin.state.three_way import LastApplied
 from logctl.admin.state.topic_plans import declared_topics
 from logctl.client.admin.configs import OF_A_MOVE
-from logctl.common.errors import Declined
+from logctl.common.advice import Command
 from logctl.common.system.shell_words import quote
 
 if TYPE_CHECKING:
@@ -35,8 +35,8 @@ _MATCHES: Final = "the cluster already matches the state files"
 _ONLY_DRIFT: Final = "the cluster differs from the state files only by drift, which is kept"
 _ACCESS_SHOWN: Final = 20
 _OUTDATED: Final = "outdated-checkout"
+_PULL: Final = "update the checkout with `git pull`; --on-drift revert applies the old files as they are"
 _OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
-_PASSWORD_ADVICE: Final = "to apply a changed password, add --set-passwords or run `logctl user alter`"
 
 
 def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot: Snapshot) -> Plan:
@@ -55,7 +55,6 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
     if removals.deletes:
         unverified += _uncompared_settings(state.declared, snapshot)
     remarks = [*_leftovers(left_behind, strays)]
-    leftovers = [remark.sentence for remark in remarks]
     if removals.overrules_others:
         remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others)
     else:
@@ -63,12 +62,11 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
     keeps_drift = bool(state.declared.kept or state.declared.kept_passwords)
     unmet = [sentence for part in parts for sentence in part.unmet]
     note = _unchanged_note(strays, left_behind, unverified, unmet, keeps_drift=keeps_drift)
-    unverified += unmet
     if names := join_names(name for part in parts for name in part.uncompared):
         sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
-        if whole.steps or strays or left_behind or unverified or keeps_drift:
-            unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
-            remarks.append(Consequence("passwords-not-compared", Severity.NOTE, unverified[0]))
+        if whole.steps or strays or left_behind or unverified or unmet or keeps_drift:
+            advice = f"to apply a changed password, add --set-passwords or run {Command('user alter')}"
+            remarks.append(warning("passwords-not-compared", f"{sentence}; {advice}"))
         else:
             note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
     if state.declared.skipped:
@@ -76,14 +74,17 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
         note = f"{note.replace(_MATCHES, 'no differences found')}; {state.declared.skipped}"
     return whole._replace(
         notes=() if whole.steps else (note,),
-        warnings=(
-            *state.declared.warnings,
-            *(warning for part in parts for warning in part.warnings),
-            *unverified,
-            *whole.warnings,
-            *leftovers,
+        consequences=distinct(
+            (
+                *(warning("declaration-ignored", text) for text in state.declared.warnings),
+                *(warning("declaration-doubtful", text) for part in parts for text in part.warnings),
+                *(warning("not-compared", text) for text in unverified),
+                *(warning("declaration-unmet", text) for text in unmet),
+                *whole.consequences,
+                *remarks,
+            )
         ),
-        state_files=StateFiles(drift=(), consequences=tuple(remarks)),
+        state_files=StateFiles(drift=()),
         wants=whole.wants._replace(settings=(), configs=whole.wants.topics != ()),
     )
 
@@ -188,43 +189,37 @@ def repository_warnings(ownership: Ownership, last: LastApplied, *, has_steps: b
         )._replace(urgency=Urgency.FIRST)
 
 
-def of_outdated_checkout(files: StateFiles, last: LastApplied) -> StateFiles:
-    """Add the warning about a checkout that lacks the last applied commit. -y does not confirm such a plan if the
-    files were edited, or if the operator wants to protect the changes of others. Whether records are deleted is known
-    only after the assessment, so `drift_guard.py` refuses that case."""
+def outdated_warning(last: LastApplied, on_drift: str | None) -> Consequence:
+    """Return the warning about a checkout that lacks the last applied commit. It refuses the plan if the files were
+    edited, or if the operator wants to protect the changes of others."""
     message = (
         f"these files are older than commit {last.commits.missing[:12]}, which was applied last, so the plan may "
         "take back merged changes"
     )
+    if on_drift in (OnDrift.KEEP, OnDrift.REFUSE) or (on_drift is None and last.checkout.differs):
+        return warning("old-files-applied", message, _PULL)._replace(urgency=Urgency.FIRST)
     advice = "unless you mean to go back to these files, update the checkout with `git pull` and apply that"
-    outdated = warning(_OUTDATED, message, advice)._replace(urgency=Urgency.FIRST)
-    files = files._replace(consequences=(outdated, *files.consequences))
-    protects = files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)
-    return refused_if_outdated(files) if protects or (files.on_drift is None and last.checkout.differs) else files
+    return warning(_OUTDATED, message, advice)._replace(urgency=Urgency.FIRST)
 
 
-def refused_if_outdated(files: StateFiles) -> StateFiles:
-    """Make -y refuse the plan, if the plan has the warning about an outdated checkout."""
-    outdated = next((entry for entry in files.consequences if entry.kind == _OUTDATED), None)
-    if outdated is None:
-        return files
-    advice = "update the checkout with `git pull`; --on-drift revert applies the old files as they are"
-    others = (entry for entry in files.consequences if entry is not outdated)
-    return files._replace(
-        consequences=(outdated._replace(advice=advice), *others),
-        unprompted_refusal=Declined(f"nothing was changed, because {outdated.message}", advice),
-    )
+def outdated_losses(plan: Plan) -> Iterator[Consequence]:
+    """Yield the refusal of an assessed plan that comes from an outdated checkout, and deletes records."""
+    if plan.topics_losing_records and any(entry.kind == _OUTDATED for entry in plan.consequences):
+        topics = sorted(plan.topics_losing_records)
+        message = f"files that are older than the last applied commit would delete records of {join_names(topics)}"
+        yield warning("old-files-applied", message, _PULL, topics=topics)._replace(urgency=Urgency.FIRST)
 
 
 def _leftovers(left_behind: Sequence[str], strays: Sequence[str]) -> Iterator[Consequence]:
     """Yield a warning for each undeclared thing that stays."""
-    for kind, things, clause, advice in (
-        ("left-behind", left_behind, "is no longer declared, and stays", "--prune removes it"),
-        ("undeclared", strays, "is not declared in the state files", "--delete would delete it"),
-    ):
-        for thing in things:
-            remark = warning(kind, f"{thing} {clause}", advice)
-            yield remark._replace(urgency=Urgency.LAST, replaces=(remark.sentence,))
+    remarks = [
+        *(warning("left-behind", f"{it} is no longer declared, and stays", "--prune removes it") for it in left_behind),
+        *(
+            warning("undeclared", f"{it} is not declared in the state files", "--delete would delete it")
+            for it in strays
+        ),
+    ]
+    return (remark._replace(urgency=Urgency.LAST) for remark in remarks)
 
 
 def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str]:

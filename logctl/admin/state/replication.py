@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
@@ -26,6 +27,7 @@ from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.topics.min_isr import planned_min_isr
 from logctl.client.connection.link import NotOffered
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 
@@ -122,31 +124,31 @@ def _leftover_throttles(session: Session, declared: Declared) -> Plan:
     if not names:
         return Plan("")
     if not (claims := open_claims(cluster, session.deadline)):
-        return Plan("", warnings=_unowned_throttle_warnings(session, names))
+        return Plan("", consequences=_unowned_throttle_warnings(session, names))
     claims = [entry for entry in claims if names & entry.claim.partitions.keys()]
     left_over = [entry for entry in claims if entry.is_left_over]
     if is_shared(cluster):
         plan = merge_plans("", [restoration(left_over)], cluster.cluster_id)
-        return plan._replace(warnings=(*plan.warnings, *running_elsewhere(claims)))
+        return plan.with_consequences(warning("throttle-stays", text) for text in running_elsewhere(claims))
     warnings = (
         f"the move of {join_names(sorted(names & claim.partitions.keys()))} has ended, but the replication throttle of "
-        f"plan {claim.plan_id} is still set; remove the throttle with `logctl reassign throttle clear`"
+        f"plan {claim.plan_id} is still set; remove the throttle with {Command('reassign throttle clear')}"
         for claim, *_ in left_over
     )
-    return Plan("", warnings=tuple(warnings))
+    return Plan("").with_consequences(warning("throttle-stays", text) for text in warnings)
 
 
-def _unowned_throttle_warnings(session: Session, topics: set[str]) -> tuple[str, ...]:
+def _unowned_throttle_warnings(session: Session, topics: set[str]) -> tuple[Consequence, ...]:
     """Return a warning for the topics that name single replicas as throttled, as only a move does."""
     settings = {}
     with suppress(LogctlError):
         settings = throttle_settings(session.cluster, (), sorted(topics), session.deadline)
     throttled = [entity.name for entity, values in settings.items() if set(values.values()) - {None, "", "*"}]
-    warning = (
+    message = (
         f"a move from another machine or tool has throttled replicas of {join_names(throttled)}; if the throttle "
-        "outlasts the move, remove it with `logctl reassign throttle clear --all`"
+        f"outlasts the move, remove it with {Command('reassign throttle clear --all')}"
     )
-    return (warning,) if throttled else ()
+    return (warning("throttle-stays", message, topics=throttled),) if throttled else ()
 
 
 def _moves_elsewhere(session: Session, topics: set[str]) -> list[str]:

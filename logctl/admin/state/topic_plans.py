@@ -21,6 +21,7 @@ from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.admin.topics.growth import AddPartitions
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity
 from logctl.client.names import TEAM_TOPICS, near_names
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.state.plan import ApplyState
@@ -65,7 +66,7 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
             if declared.checks_drift and state.temporary.is_restoring(topic):
                 part.refused.append(
                     f"{where}: topic {topic.name} cannot be checked, because its restore is unfinished; "
-                    "`logctl cluster health` shows how to finish the restore"
+                    f"{Command('cluster health')} shows how to finish the restore"
                 )
             _compare_topic(part, wanted, topic, snapshot, state)
     if unverified:
@@ -111,7 +112,7 @@ def _with_temporary_values(
     if marker_of(topic.configs) or temporary.is_restoring(topic):
         part.unverified.append(
             f"the settings of topic {topic.name} are neither checked nor applied, because its restore or deletion is "
-            "unfinished; see `logctl cluster health`"
+            f"unfinished; see {Command('cluster health')}"
         )
         return wanted._replace(configs=None)
     if wanted.configs is None:

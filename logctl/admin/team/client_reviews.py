@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from logctl.admin.acls.acls import Grant, RevokeRules, RulesArguments, grant, revoke
 from logctl.admin.acls.rules import entry_of, rule_from, rule_of
+from logctl.admin.changes.consequence import not_undone
 from logctl.admin.changes.operation import Change, Operation, Plan, SimpleOperation, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments, delete, set_offsets
@@ -48,8 +49,8 @@ def review_offsets(arguments: SetOffsetsArguments) -> Operation:
         if state is not None and arguments.get("remove_members"):
             change, step = with_removal(change, step, state)
         lost = f"the offsets of group {group} are committed without their metadata, which only the author's journal has"
-        warnings = (lost,) if "metadata" in arguments else ()
-        return Plan(title, (change,), (step,), warnings=warnings, not_undone=warnings, wants=wants)
+        left = not_undone([lost] if "metadata" in arguments else [])
+        return Plan(title, (change,), (step,), consequences=left, wants=wants)
 
     setting = [SimpleOperation(wants, plan)] if wanted else []
     deleting = [DeleteOffsets(group, deleted, if_exists=True)] if deleted else []

@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action, action_facts
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -19,6 +20,7 @@ from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.journal.tables import table_of
 from logctl.admin.journal.team_topics import OPEN_WORK, PATIENCE_S
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 
 
@@ -78,7 +80,10 @@ class CloseWork(NamedTuple):
         from logctl.admin.team.stopped_work import stopped_work
 
         if not is_shared(session.cluster):
-            hint = "this machine's journal needs no closing; `logctl audit list --state interrupted` lists its changes"
+            hint = (
+                f"this machine's journal needs no closing; {Command('audit list --state interrupted')} lists its "
+                "changes"
+            )
             raise UsageError("this cluster keeps no shared journal, so it has no unfinished work to close", hint)
         journal = journal_to_read(session.cluster)
         if journal.fault:
@@ -89,15 +94,16 @@ class CloseWork(NamedTuple):
         work = next((work for work in stopped_work(session, journal) if [work.work_id] == ids), None)
         if work is None:
             message = f"{self.wanted!r} is not the unique id of an abandoned change or playbook run"
-            raise UsageError(message, "run `logctl cluster health` for the ids")
+            raise UsageError(message, f"run {Command('cluster health')} for the ids")
         resource = Resource("work", work.work_id)
         sentence = f"stop reporting {work} as unfinished; its completed steps stay in effect"
+        left = warning("leftover-stays", f"closing the plan does not remove {work.leftover}")
         return ReadyPlan(
             Plan(
                 f"close {work}",
                 (Change(resource, {"open": True}, {"open": False}),),
                 (Step(close.name, sentence, CloseArguments(id=work.work_id), Risk.DISRUPTIVE),),
-                warnings=(f"closing the plan does not remove {work.leftover}",) if work.leftover else (),
+                consequences=(left,) if work.leftover else (),
                 wants=SnapshotRequest(resources=(resource,)),
             )
         )

@@ -12,19 +12,19 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.compaction.cleaner_settings import TopicSettings, triggers_in
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
 from logctl.admin.listings.wording import join_names
 from logctl.admin.team.temporary_settings import read_temporary_settings
 from logctl.admin.topics.seals import closing_of
 from logctl.admin.topics.trim_policy import open_trims
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 
 
 class _Leftover(NamedTuple):
     sentence: str
-    command: str
+    command: Command
 
 
 def refuse_left_settings(record: JournalledPlan, session: Session) -> None:
@@ -37,7 +37,7 @@ def refuse_left_settings(record: JournalledPlan, session: Session) -> None:
     }
     altered = {*triggers_in([record]), *(topic for topic, _ in open_trims([record]))}
     if leftovers := list(_leftovers(record, session, deleted, altered)):
-        commands = join_names([f"`{command_for(session.target, left.command)}`" for left in leftovers], len(leftovers))
+        commands = join_names([str(left.command) for left in leftovers], len(leftovers))
         raise OperationFailed(
             f"plan {record.plan_id} was not undone: {'; '.join(left.sentence for left in leftovers)}",
             f"restore the earlier settings with {commands}, then repeat the undo for any other steps",
@@ -64,7 +64,7 @@ def _leftovers(
         for replaced in temporary.of(topic) if temporary else ():
             if replaced.plan_id == record.plan_id:
                 # The resume of a trim would delete the records.
-                command = _setting_command(name, replaced.own) if replaced.is_trim else f"logctl {replaced.command}"
+                command = _setting_command(name, replaced.own) if replaced.is_trim else Command(replaced.command)
                 yield _Leftover(replaced.sentence, command)
 
 
@@ -73,13 +73,13 @@ def reopening_command(session: Session, topic: Topic) -> str:
     marker = closing_of(session.cluster, topic)
     if marker is None or marker.purpose != "deletion":
         return ""
-    return command_for(session.target, _setting_command(topic.name, marker.own))
+    return _setting_command(topic.name, marker.own).line
 
 
-def _setting_command(topic: str, own: TopicSettings) -> str:
+def _setting_command(topic: str, own: TopicSettings) -> Command:
     """Return the command that gives the topic these settings; None stands for an inherited setting."""
     values = {name: value for name, value in own.items() if value is not None}
     unset = sorted(own.keys() - values.keys())
     if values:
-        return find("config", "set").command_line({"topic": [topic], "settings": values, "delete_config": unset})
-    return find("config", "unset").command_line({"topic": [topic], "settings": unset})
+        return find("config", "set").advised({"topic": [topic], "settings": values, "delete_config": unset})
+    return find("config", "unset").advised({"topic": [topic], "settings": unset})

@@ -14,6 +14,7 @@ from logctl.client.admin.cluster import denied_topics, topic_operations
 from logctl.client.admin.groups import group_operations, may_describe
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 from logctl.security.acl import AclOperation
 
@@ -59,7 +60,7 @@ def tested_journal(cluster: Cluster, deadline: Deadline) -> TestedJournal:
     except LogctlError as error:
         return {"shared": None, "missing_rights": [], "reason": error.message}
     lack = "may not describe the journal's topics" if is_hidden else f"lacks {', '.join(missing)}"
-    reason = f"this user {lack}; `logctl acl preset team` grants the rights" if missing else ""
+    reason = f"this user {lack}; {Command('acl preset team')} grants the rights" if missing else ""
     return {"shared": None if is_hidden else True, "missing_rights": missing, "reason": reason}
 
 

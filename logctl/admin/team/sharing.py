@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
@@ -16,6 +17,7 @@ from logctl.admin.topics.alter import AlterTopic
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
 from logctl.client.admin.topics import TopicCreation, create_topics
 from logctl.client.description import description_of
+from logctl.common.advice import Command
 from logctl.common.durations import span_ms
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 
@@ -29,7 +31,7 @@ _REFUSED_VALUES: Final = ("POLICY_VIOLATION", "INVALID_CONFIG", "INVALID_REPLICA
 _SUMMARY: Final = (
     "readers of these topics see resource names, settings, ACLs, quotas, user and host names; no secrets or records",
     f"a running change holds a group {LEASE_PREFIX}ID, so __consumer_offsets is created if it is missing",
-    "with ACLs, give each operator the rights: logctl acl preset team --principal User:NAME",
+    "with ACLs, give each operator the rights of `acl preset team`",
 )
 
 
@@ -50,7 +52,9 @@ class ShareJournal(NamedTuple):
 
     def check(self) -> None:
         if self.rules_path == "":
-            raise UsageError("the value of --rules is empty", "`logctl audit unshare --rules-only` removes the rules")
+            raise UsageError(
+                "the value of --rules is empty", f"{Command('audit unshare --rules-only')} removes the rules"
+            )
 
     def resolve(self, session: Session) -> Operation:
         rules = [] if self.rules_path is None else [ReadyPlan(rules_plan(session, self.rules_path))]
@@ -111,7 +115,7 @@ def _require_rights(session: Session, verb: str, topics: Sequence[str], operatio
     missing = missing_topic_rights(session.cluster, dict.fromkeys(topics, operations), session.deadline)
     if missing and not session.cluster.is_read_only:
         message = f"cannot {verb} the journal: this user lacks {', '.join(missing)}"
-        raise AccessDenied(message, "use an administrator's login, or add the rights with `logctl acl grant`")
+        raise AccessDenied(message, f"use an administrator's login, or add the rights with {Command('acl grant')}")
 
 
 def _adoption(topic: Topic, needed: CreateTopic) -> Operation:
@@ -121,10 +125,10 @@ def _adoption(topic: Topic, needed: CreateTopic) -> Operation:
         shape = "partition count {} and cleanup.policy={}"
         raise OperationFailed(
             f"topic {topic.name} exists with {shape.format(*present)}, but the journal needs {shape.format(*wanted)}",
-            f"if nothing uses the topic, run `logctl topic delete {topic.name}`, and repeat this command",
+            f"if nothing uses the topic, run {Command(t'topic delete {topic.name}')}, and repeat this command",
         )
     remark = f"topic {topic.name} exists, and is used with its settings; entries of other clusters there are ignored"
-    return ReadyPlan(Plan(f"use topic {topic.name}", warnings=(remark,)))
+    return ReadyPlan(Plan(f"use topic {topic.name}", consequences=(warning("team-topic-settings", remark),)))
 
 
 def _creation(session: Session, snapshot: Snapshot, needed: CreateTopic, tuning: Mapping[str, str]) -> Operation:
@@ -143,7 +147,7 @@ def _creation(session: Session, snapshot: Snapshot, needed: CreateTopic, tuning:
         plan = plan._replace(changes=topic._replace(replication_factor=None).plan(snapshot).changes)
     if left_out := ", ".join(name for name in tuning if name not in topic.configs):
         remark = f"topic {topic.name} keeps the default {left_out}, because this cluster may refuse logctl's values"
-        plan = plan._replace(warnings=(*plan.warnings, remark))
+        plan = plan.with_consequences([warning("team-topic-settings", remark)])
     return ReadyPlan(plan)
 
 

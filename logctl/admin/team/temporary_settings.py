@@ -20,6 +20,7 @@ from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.topics.seals import own_settings
 from logctl.admin.topics.trim_policy import open_trims
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.wire.primitives import uuid_text
 
 
@@ -35,12 +36,12 @@ class Replaced(NamedTuple):
 
     @property
     def sentence(self) -> str:
-        origin = f"plan {self.plan_id}" if self.plan_id else "`logctl compact trigger`"
+        origin = f"plan {self.plan_id}" if self.plan_id else "`compact trigger`"
         return f"topic {self.topic} has temporary values of {origin} in {', '.join(self.own)}"
 
     @property
     def advice(self) -> str:
-        return f"if that change no longer runs, run `logctl {self.command}`"
+        return f"if that change no longer runs, run {Command(self.command)}"
 
 
 class TemporarySettings:

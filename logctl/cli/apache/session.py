@@ -121,7 +121,7 @@ def show_consequences(run: ChangeRun) -> None:
     from logctl.admin.changes.preview import consequence_lines, lines_text
 
     run.estimate()
-    print(lines_text(consequence_lines(run.plan.consequences or (), run.plan.warnings)), end="", file=sys.stderr)
+    print(lines_text(consequence_lines(run.plan.consequences)), end="", file=sys.stderr)
 
 
 def consumer_groups(session: Session) -> list[GroupOverview]:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Protocol, runtime_checkable
 
 from logctl.admin.changes.consequence import Severity
+from logctl.admin.changes.consequence_classes import kind_rows
 from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.plan_files import read_plan
@@ -199,7 +200,7 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
     else:
         output.write(preview_text(run.plan, flags.verbose))
     output.flush()
-    run.check_dry_run(flags.allowed)
+    run.check_dry_run(kind_rows() if flags.fails_on_drift else flags.allowed)  # a check of drift applies nothing
     if flags.command or not (run.plan.state_files and _shares_destination()):  # `state plan` ends with its totals
         output.note("nothing was changed: this was a dry run")
     if run.plan.refusal:

@@ -30,6 +30,7 @@ from logctl.admin.journal.reading import (
 from logctl.admin.journal.recorded_clusters import JournalRecord, records_of
 from logctl.cli.shell import output
 from logctl.cli.shell.session import connected
+from logctl.common.advice import Command
 from logctl.common.errors import (
     AccessDenied,
     DeadlineExceeded,
@@ -117,7 +118,7 @@ def records_to_search[Record: JournalRecord](
     own = tuple(record for record in records if not record.is_foreign)
     if not own:
         return own
-    hint = "name the cluster with -C or -b, or give an id from `logctl audit list --all-clusters`"
+    hint = f"name the cluster with -C or -b, or give an id from {Command('audit list --all-clusters')}"
     selected = selected_cluster(target)
     if selected is None:
         if len({record.cluster_id for record in own} - {None}) > 1:

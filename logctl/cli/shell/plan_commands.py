@@ -9,8 +9,8 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import CatalogueEntry, changes, entries_of, is_noun
 from logctl.admin.command_nesting import nested, unnested
 from logctl.admin.plugins import service_commands
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
-from logctl.common.system import shell_words
 
 
 def actions_of(words: str) -> set[str]:
@@ -31,5 +31,5 @@ def refuse_other_plan(plan: Plan, command: str, path: str) -> None:
     if not needed <= set().union(*commands.values()):
         return  # an action that does not exist is refused later, with its place in the file
     fitting = next((name for name, actions in commands.items() if needed <= actions), "")
-    hint = fitting and f"run the plan with `{shell_words.join(['logctl', *nested(fitting.split()), '--plan', path])}`"
-    raise UsageError(f"{path} is not a plan for `logctl {words}`: the plan would {plan.steps[0].sentence}", hint)
+    hint = fitting and f"run the plan with {Command(t'{nested(fitting.split())} --plan {path}')}"
+    raise UsageError(f"{path} is not a plan for `{words}`: the plan would {plan.steps[0].sentence}", hint)

@@ -22,6 +22,7 @@ from logctl.admin.listings.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.change_output import MADE_CHANGES, is_for_programs, write_for_programs
 from logctl.cli.shell.output import Format, Progress
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 _RESULTS_SHOWN: Final = 12
@@ -47,7 +48,7 @@ class Account(ChangeAccount):
     def __exit__(self, *_: object) -> None:
         self._pulse.stop()
         if self._unprinted:
-            hint = f"; `logctl audit show {self.plan_id}` lists all" if self.plan_id else ""
+            hint = f"; {Command(t'audit show {self.plan_id}')} lists all" if self.plan_id else ""
             output.note(f"and {counted(self._unprinted, 'more change')}{hint}")
 
     def _show_result(self, event: Verified) -> None:

@@ -60,8 +60,8 @@ class FormModel:
         assert isinstance(request.task, ChangeTask)
         run = plan_or_continue(session, request.task.operation(request.arguments))
         run.validate()
-        shown = (entry for entry in run.plan.consequences or () if entry.severity or entry.kind not in self.left_out)
-        lines = consequence_rows(shown, run.plan.warnings, width)
+        shown = (entry for entry in run.plan.consequences if entry.severity or entry.kind not in self.left_out)
+        lines = consequence_rows(shown, width)
         if not run.plan.steps:
             return [*lines, *([(note, MUTED)] for note in note_sentences(run.plan))]
         return [*lines, *self.plan_lines(session, run.plan, width)]
@@ -88,12 +88,12 @@ class HandMadeForm(FormModel):
         raise NotImplementedError
 
 
-def consequence_rows(consequences: Iterable[Consequence], warnings: Iterable[str], width: int) -> list[Line]:
+def consequence_rows(consequences: Iterable[Consequence], width: int) -> list[Line]:
     """Return the consequences as the preview shows them, without the margin if no line has a mark there."""
     from logctl.admin.changes.preview import consequence_lines
     from logctl.tui.dialogs.preview_text import styled_lines
 
-    lines = consequence_lines(consequences, warnings, _MORE)
+    lines = consequence_lines(consequences, _MORE)
     if not any(line.lead.startswith("!") for line in lines):
         lines = [line._replace(lead=line.lead[2:]) for line in lines]
     return styled_lines(lines, width)

@@ -114,7 +114,7 @@ class ResetForm(HandMadeForm):
             members = counted(len((states[name] or {})["members"]), "member")
             lines.append([(f"group {name} has {members}: stop its consumers, or switch on 'Remove members'", ALERT)])
         offsets = {name: reset.wanted(name, state)[0] for name, state in states.items()}
-        return lines + consequence_rows(new_offset_consequences(session, offsets), (), width)
+        return lines + consequence_rows(new_offset_consequences(session, offsets), width)
 
 
 def _is_duration(text: str) -> bool:

@@ -51,8 +51,7 @@ class Judge:
         assert result.code == 0, result.err
 
     def preview(self, operator, line):
-        """Return the command's plan. If the dry run refuses the command, or announces that -y is refused, check the
-        real refusal and return None."""
+        """Return the command's plan. If the dry run refuses the command, check the real refusal and return None."""
         before = self.state
         result = self._run(operator, f"{line} --dry-run -o json")
         self._expect(Law.DRY_RUN, before)
@@ -63,11 +62,6 @@ class Judge:
         _require_declared_risk(line, result.json)
         for change in result.json["changes"]:
             self._expect(Law.EFFECT, before | stated_facts(change, "before"))
-        if _needs_prompt(result.json):
-            code = self._run(operator, f"{line} -y").code
-            _require(Law.REFUSAL, code == _DECLINED, "-y did not decline the revert of a hotfix")
-            self._expect(Law.REFUSAL, before)
-            return None
         return result.json
 
     def apply(self, operator, line, plan, crash_after=None):
@@ -174,12 +168,6 @@ def _require_declared_risk(line, plan):
         [declared] = (change.risk for change in changes() if f"{line} ".startswith(f"{change.name} "))
         for step in plan["steps"]:
             _require(Law.RISK, Risk[step["risk"].upper()] <= declared, f"{step['risk']}, but declared {declared.name}")
-
-
-def _needs_prompt(plan):
-    """Return whether the plan announces that it would delete records by reverting a hotfix."""
-    consequences = plan.get("consequences", ())
-    return any(entry["kind"] == "changes-reverted" and entry["fields"]["refused"] for entry in consequences)
 
 
 def differences(state, other):

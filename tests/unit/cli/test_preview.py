@@ -10,7 +10,6 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.outcomes import outcome
 from logctl.admin.changes.preview import history_text, preview, verdict_of, warning_sentences
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.configs.losses import retention_warnings
 from logctl.cli.shell.output import as_table
 
 BILLING, SHIPPING = Resource("group", "billing"), Resource("group", "shipping\x1b[2J")
@@ -39,8 +38,8 @@ def test_consequences_stand_between_title_and_steps_and_nothing_is_said_twice() 
             "factor", "one stopped broker blocks all writes to the topic", "to keep three replicas: logctl reassign"
         ),
     )
-    warnings = ("one stopped broker blocks all writes to the topic", "old text", "old text")
-    plan = Plan("move orders", steps=(step(risk=Risk.DISRUPTIVE),), warnings=warnings, consequences=consequences)
+    old = warning("stored-warning", "old text")
+    plan = Plan("move orders", steps=(step(risk=Risk.DISRUPTIVE),), consequences=(*consequences, old, old))
     assert plan_text(plan, 40).splitlines() == [
         "move orders    disruptive, can be undone",
         "",
@@ -127,7 +126,7 @@ def test_a_step_with_the_words_of_the_title_is_left_out_only_below_it(shows_titl
 @pytest.mark.parametrize("partitions", [12, 30])
 def test_a_table_is_cut_so_that_the_preview_and_the_question_fit_24_lines(partitions: int) -> None:
     changes = (moved(BILLING, None, {f"orders-{number}": 1 for number in range(partitions)}),)
-    plan = Plan("move", changes, (step(),), warnings=tuple(f"{number} {'word ' * 20}" for number in range(4)))
+    plan = Plan("move", changes, (step(),), consequences=tuple(warning("x", f"{n} {'word ' * 20}") for n in range(4)))
     text = plan_text(plan, 80)
     assert len(text.splitlines()) in (21, 22)
     assert f"and {partitions - text.count('billing')} more rows" in text
@@ -147,23 +146,20 @@ def test_each_deleted_group_is_named_once() -> None:
 
 
 def test_text_merges_repeated_warnings_and_json_keeps_them() -> None:
-    general = retention_warnings("a", ["retention.ms"])
-    warnings = (
-        *general,
-        *(f"partition a:{n} ends at {n // 2 * 7}" for n in range(3)),
-        "broker 1 stops",
-        "broker 2 stops",
-    )
-    estimate = warning("records-deleted", "a loses 5 records")._replace(replaces=general)
-    plan = Plan("do it", steps=(step(),), warnings=warnings, consequences=(estimate,))
-    brief = [
-        estimate.message,
-        "partition a:0 ends at 0; likewise for a:1; with other numbers also for a:2",
-        *warnings[-2:],
+    ends = [
+        warning("end", f"partition a:{n} ends at {n // 2 * 7}", topic="a", partition=n, end=n // 2) for n in range(3)
     ]
+    stops = [warning("stop", f"broker {node} stops", broker=node) for node in (1, 2)]
+    general, estimate = (
+        warning("records-deleted", "a loses records", topic="a"),
+        warning("records-deleted", "a loses 5", topic="a", records=5),
+    )
+    plan = Plan("do it", steps=(step(),), consequences=(general, *ends, *stops)).with_estimates([estimate])
+    merged = "partition a:0 ends at 0; likewise for a:1; with other numbers also for a:2"
+    brief = [estimate.message, merged, "broker 1 stops", "broker 2 stops"]
     assert warning_sentences(plan) == [line.text for line in preview(plan).consequences] == brief
     assert "partition a:2 ends at 7" in plan_text(plan, verbose=True)
-    assert plan.document_warnings() == [*warnings, estimate.message]
+    assert plan.document()["warnings"] == [entry.message for entry in (estimate, *ends, *stops)]
 
 
 def test_the_result_of_a_wide_reset_is_true_of_all_partitions() -> None:

@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 from support.fakes.state_site import StateSite, write
+from support.harm import is_refusing
 
 SHORT, LONG, LONGER = ({"retention.ms": value} for value in ("90", "365", "400"))
 OLD = {"topics": {"a": SHORT, "b": {}}, "readers": ["web", "mail"]}
@@ -59,11 +60,11 @@ class Team(StateSite):
 
     def job(self, kind="full", folder="kafka"):
         plan = self.run(self.checkout(kind, self.git(self.origin, "rev-parse HEAD")) / folder)
-        assert not plan.unprompted_refusal
+        assert not is_refusing(plan)
         return plan
 
     def is_refused(self, clone):
-        return bool(self.plan(clone / "kafka", prunes=True, operator="ada").unprompted_refusal)
+        return is_refusing(self.plan(clone / "kafka", prunes=True, operator="ada"))
 
 
 @pytest.fixture
@@ -72,7 +73,7 @@ def team(tmp_path):
 
 
 def said(plan):
-    return " ".join((*plan.notes, *plan.warnings, *(entry.sentence for entry in plan.state_files.consequences)))
+    return " ".join((*plan.notes, *(entry.sentence for entry in plan.consequences)))
 
 
 @pytest.mark.parametrize("kind", CHECKOUTS)

@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 from support.fakes.state_site import StateSite, write
+from support.harm import is_refusing
 
 from logctl.admin.state.drift_guard import _harm
 
@@ -145,15 +146,14 @@ def test_without_git_nothing_is_marked(site, monkeypatch):
 )
 def test_an_outdated_checkout_does_not_take_back_merged_changes_unasked(site, merged, is_edited, on_drift, is_refused):
     site.merge({"topics": {"a": merged}, "readers": ["web"]})
-    assert not site.run("job").unprompted_refusal
+    assert not is_refusing(site.run("job"))
     site.git("reset", "-q", "--hard", "HEAD~")
     site.git("update-ref", "refs/remotes/origin/main", "HEAD")
     if is_edited:
         site.edit({**MAIN, "readers": ["web", "mail", "new"]})
     plan = site.plan(site.root / "kafka", operator="ada", on_drift=on_drift)
-    assert plan.state_files.consequences[0].kind == "outdated-checkout"
-    assert bool(plan.unprompted_refusal) == is_refused
-    assert ("--on-drift revert" in plan.state_files.consequences[0].advice) == is_refused
+    assert ("old-files-applied" if is_refused else "outdated-checkout") in [entry.kind for entry in plan.consequences]
+    assert is_refusing(plan) == is_refused
 
 
 @pytest.mark.parametrize("hotfix", HOTFIXES.values(), ids=HOTFIXES)

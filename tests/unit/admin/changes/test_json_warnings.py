@@ -27,12 +27,21 @@ WARNINGS = [
 def test_plan_and_result_have_the_warning_in_both_fields(
     entry: Consequence, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    plan = Plan("change", warnings=("own",), consequences=(entry,))
+    plan = Plan("change", consequences=(entry,))
     Account(plan).report(Format.JSON)
     for document in (plan.document(), json.loads(capsys.readouterr().out)):
-        assert (document["warnings"], document["consequences"]) == (["own", entry.sentence], [entry.document()])
-    saved = read_plan(json.dumps(plan.document()), "plan.json")._replace(consequences=(entry,))
-    assert warning_sentences(saved) == warning_sentences(plan) == [entry.sentence, "own"]
+        assert (document["warnings"], document["consequences"]) == ([entry.sentence], [entry.document()])
+    saved = read_plan(json.dumps(plan.document()), "plan.json")
+    assert warning_sentences(saved) == warning_sentences(plan) == [entry.sentence]
+
+
+def test_an_earlier_plan_keeps_the_sentences_of_its_planner() -> None:
+    document = Plan("change").document() | {
+        "warnings": ["own", "assessed"],
+        "aims": {"assessed_warnings": ["assessed"]},
+    }
+    [kept] = read_plan(json.dumps(document), "plan.json").consequences
+    assert (kept.kind, kept.message, kept.refuses) == ("stored-warning", "own", False)
 
 
 def test_a_note_is_no_warning() -> None:

@@ -29,7 +29,7 @@ def test_many_idle_brokers_show_the_extremes_of_their_counts():
 
 
 def test_only_a_terminal_gets_bars_in_place_of_rows():
-    lines = consequence_lines([note(BROKER_LOAD, "row"), note(BROKER_CHART, "rates", brokers=[load(1, 8, 5)])], (), "")
+    lines = consequence_lines([note(BROKER_LOAD, "row"), note(BROKER_CHART, "rates", brokers=[load(1, 8, 5)])], "")
     assert lines_text(lines).split() == ["row"]
     assert lines_text(lines, 80).split()[0] == "BROKER"
 
@@ -37,11 +37,11 @@ def test_only_a_terminal_gets_bars_in_place_of_rows():
 def test_a_move_of_no_bytes_and_no_traffic_has_a_chart_only_on_request():
     empty = load(1, 8, 5, rate=0) | {"bytes_before": 0, "bytes_after": 0}
     entries = [note(BROKER_LOAD, "row"), note(BROKER_CHART, "method", brokers=[empty])]
-    assert lines_text(consequence_lines(entries, (), ""), 80).split() == ["row"]
+    assert lines_text(consequence_lines(entries, ""), 80).split() == ["row"]
     assert "BROKER" in lines_text(consequence_lines(entries), 80)
 
 
 def test_a_chart_names_its_gaps_always_and_its_method_on_request():
     entries = [note(BROKER_CHART, "method; gap", brokers=[load(1, 8, 5)], gaps=["gap"])]
-    assert lines_text(consequence_lines(entries, (), ""), 80).endswith("removed\n  gap\n")
+    assert lines_text(consequence_lines(entries, ""), 80).endswith("removed\n  gap\n")
     assert lines_text(consequence_lines(entries), 80).endswith("removed\n  method; gap\n")

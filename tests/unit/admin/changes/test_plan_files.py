@@ -11,6 +11,7 @@ from support.fakes import fake_resources
 from unit.admin.changes.test_plans import snapshot, topic
 
 from logctl.admin.changes import plan_files
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Plan, Risk, StateFiles
 from logctl.admin.changes.plan_files import read_plan, secrets_missing
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
@@ -32,7 +33,7 @@ PLANS = [
     Plan(
         "nothing",
         notes=("it is so",),
-        warnings=("but see",),
+        consequences=(warning("first-apply", "but see", "check", topic="a"),),
         wants=SnapshotRequest(None, settings=(Entity("broker", "1"),)),
     ),
 ]

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 from support.fakes.fixed_results import commands_in
 from support.fakes.state_site import acl_entry, rule
+from support.harm import is_refusing
 from unit.admin.changes.test_plans import topic
 from unit.admin.state.test_state_plans import seen
 
@@ -56,7 +57,7 @@ def actions(plan):
 
 
 def kinds(plan):
-    return [one.kind for one in plan.state_files.consequences]
+    return [one.kind for one in plan.consequences]
 
 
 @pytest.mark.parametrize(
@@ -167,7 +168,7 @@ def test_an_existing_topic_is_adopted_unless_a_file_declares_it_already(declared
 def test_an_outdated_checkout_matters_only_if_the_plan_has_steps(missing, topics, is_refused):
     apply = state("topics: [{name: t}]", last=LastApplied(commits=Commits(missing=missing)), on_drift="keep")
     plan = apply.plan(seen(*map(topic, topics)))
-    assert ("outdated-checkout" in kinds(plan), bool(plan.unprompted_refusal)) == (is_refused, is_refused)
+    assert ("old-files-applied" in kinds(plan), is_refusing(plan)) == (is_refused, is_refused)
 
 
 def test_only_prune_fails_for_a_dropped_topic_that_cannot_be_described():
@@ -181,7 +182,7 @@ def test_a_topic_with_the_name_of_a_super_user_is_pruned_without_a_prompt():
     snapshot = seen(topic("root"))
     snapshot.states[users.LOGIN_SETTINGS] = {"super_users": ["User:root"]}
     plan = state("topics: []", PRUNE._replace(left_behind={"topic/root": "a"}), last=LastApplied()).plan(snapshot)
-    assert (len(plan.steps), plan.unprompted_refusal) == (1, None)
+    assert (len(plan.steps), is_refusing(plan)) == (1, False)
 
 
 @pytest.mark.parametrize(

@@ -210,7 +210,7 @@ def test_a_user_without_declared_mechanisms_loses_none(site, user, is_prunable):
 def test_a_plan_with_steps_warns_that_another_repository_applied_last(site, second, topics, kinds):
     clone("a", "shop"), clone("b", second)
     site.apply(write(A, "shop", ["t"]))
-    assert [one.kind for one in site.plan(write(B, "shop", topics)).state_files.consequences] == kinds
+    assert [one.kind for one in site.plan(write(B, "shop", topics)).consequences] == kinds
 
 
 def test_a_copy_outside_the_repository_gets_advice_to_take_over(site):
@@ -218,7 +218,7 @@ def test_a_copy_outside_the_repository_gets_advice_to_take_over(site):
     site.apply(write(A, "shop", ["t"]))
     [claim] = site.entries["topic/t"].claims()
     site.entries[name] = Applied(name := folder_of(claim).record, {"repository": "shop/infra"})
-    [found] = site.plan(write(B, "shop", ["t"])).state_files.consequences
+    [found] = site.plan(write(B, "shop", ["t"])).consequences
     assert (found.kind, "--take-over a.json" in found.advice) == ("outside-repository", True)
     assert "shop/infra" in repository_text(claim, site.entries)
 

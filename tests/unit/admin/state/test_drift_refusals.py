@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.fakes.fixed_results import fix_results
+from support.harm import is_refusing
 
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.drift import Author, Difference
@@ -64,10 +65,10 @@ def test_unrecorded_values_are_protected_only_on_request_with_a_teams_record(mon
     assert drift_guard.read_last_applied(session([]), on_drift).keeps_unrecorded is keeps
 
 
-def checked(monkeypatch, *, is_shared=True, effects=(), **files):
+def checked(monkeypatch, *, is_shared=True, effects=(), consequences=(), **files):
     monkeypatch.setattr(drift_guard, "is_shared", lambda _: is_shared)
-    plan = Plan("apply", state_files=StateFiles(**files), effects=effects)
-    return drift_guard._with_drift_warnings(plan, session([])).state_files
+    plan = Plan("apply", state_files=StateFiles(**files), effects=effects, consequences=consequences)
+    return drift_guard._with_drift_warnings(plan, session([]))
 
 
 @pytest.mark.parametrize(
@@ -83,9 +84,11 @@ def checked(monkeypatch, *, is_shared=True, effects=(), **files):
     ],
 )
 def test_yes_does_not_confirm_a_harmful_revert_that_nobody_chose(monkeypatch, drift, case, is_refused):
-    files = checked(monkeypatch, drift=(drift,), **case)
-    assert isinstance(files.unprompted_refusal, Declined) is is_refused
-    assert [one.kind for one in files.consequences] == ["drift-kept" if drift.is_kept else "changes-reverted"]
+    plan = checked(monkeypatch, drift=(drift,), **case)
+    assert is_refusing(plan) is is_refused
+    assert [one.kind for one in plan.consequences] == [
+        "drift-kept" if drift.is_kept else "hotfix-reverted" if is_refused else "changes-reverted"
+    ]
 
 
 @pytest.mark.parametrize("on_drift", ["keep", "refuse"])
@@ -100,14 +103,14 @@ def test_keep_and_refuse_stop_even_a_harmless_revert(monkeypatch, on_drift):
 )
 def test_yes_deletes_no_records_from_an_outdated_checkout(monkeypatch, drift, effects, on_drift, is_refused):
     outdated = (warning("outdated-checkout", "the checkout is outdated"),)
-    files = checked(monkeypatch, drift=drift, effects=effects, on_drift=on_drift, consequences=outdated)
-    assert isinstance(files.unprompted_refusal, Declined) is is_refused
+    plan = checked(monkeypatch, drift=drift, effects=effects, on_drift=on_drift, consequences=outdated)
+    assert is_refusing(plan) is is_refused
 
 
 def test_a_recreated_topic_gets_one_warning_with_the_restore_command(monkeypatch):
     drift = [SETTING._replace(field=name, is_recreated=True) for name in "ab"]
-    files = checked(monkeypatch, drift=(*drift, SETTING._replace(resource=Resource("topic", "u"))))
-    [found] = [one for one in files.consequences if one.kind == "topic-recreated"]
+    plan = checked(monkeypatch, drift=(*drift, SETTING._replace(resource=Resource("topic", "u"))))
+    [found] = [one for one in plan.consequences if one.kind == "topic-recreated"]
     assert "backup restore --topic t --replace" in found.advice
 
 
@@ -177,12 +180,11 @@ def test_a_denied_plan_asks_for_no_more_rights_than_it_lacks(monkeypatch, sectio
 
 
 def test_only_the_harmful_revert_is_marked_as_refused_and_the_edits_are_set_apart(monkeypatch):
-    files = checked(monkeypatch, drift=(SETTING, REVOKED), edits=(SETTING._replace(field="x"),))
-    harmful, harmless, edit = files.consequences
-    assert (harmful.fields["refused"], harmless.fields["refused"], edit.kind) == (True, False, "file-edited")
-    assert ("refuses" in harmful.advice, "--on-drift keep" in harmless.advice) == (True, True)
+    plan = checked(monkeypatch, drift=(SETTING, REVOKED), edits=(SETTING._replace(field="x"),))
+    harmful, harmless, edit = plan.consequences
+    assert (harmful.kind, harmless.kind, edit.kind) == ("hotfix-reverted", "changes-reverted", "file-edited")
     [confirmed] = checked(monkeypatch, drift=(REVOKED,), on_drift="revert").consequences
-    assert not confirmed.fields["refused"]
+    assert not confirmed.refuses
 
 
 @pytest.mark.parametrize(
@@ -190,12 +192,12 @@ def test_only_the_harmful_revert_is_marked_as_refused_and_the_edits_are_set_apar
 )
 def test_yes_deletes_no_topic_that_a_colleagues_branch_declares(monkeypatch, field, is_unmerged, is_refused):
     drift = Difference(TOPIC, field, "true", None, is_unmerged=is_unmerged)
-    assert bool(checked(monkeypatch, drift=(drift,), effects=DELETION).unprompted_refusal) is is_refused
+    assert is_refusing(checked(monkeypatch, drift=(drift,), effects=DELETION)) is is_refused
 
 
 def test_a_current_checkout_deletes_records_with_yes(monkeypatch):
-    files = checked(monkeypatch, drift=(), effects=DELETION, consequences=(warning("undeclared", "other"),))
-    assert files.unprompted_refusal is None
+    plan = checked(monkeypatch, drift=(), effects=DELETION, consequences=(warning("undeclared", "other"),))
+    assert not is_refusing(plan)
 
 
 @pytest.mark.parametrize(("applied", "fields"), [("1", ["x"]), ("2", []), (None, [])])

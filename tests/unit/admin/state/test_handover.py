@@ -14,7 +14,7 @@ WEEK, QUARTER = {"retention.ms": "7"}, {"retention.ms": "90"}
 
 
 def rival_warnings(plan):
-    return [entry.message for entry in plan.state_files.consequences if entry.kind == "declared-twice"]
+    return [entry.message for entry in plan.consequences if entry.kind == "declared-twice"]
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from support.fakes.fixed_results import commands_in, fix_results
 
 from logctl.admin.acls.rules import Rule, rule_of_text
 from logctl.admin.changes.drift import Difference
-from logctl.admin.changes.operation import Change, Plan, StateFiles
+from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied
 from logctl.admin.state import plan, remarks
@@ -81,9 +81,7 @@ def test_another_id_or_fewer_partitions_show_a_recreated_topic(partitions, topic
 )
 def test_yes_does_not_apply_outdated_files_that_were_edited_or_must_protect(on_drift, checkout, is_refused):
     last = LastApplied(checkout=checkout, commits=Commits(missing="a" * 40))
-    files = remarks.of_outdated_checkout(StateFiles(on_drift=on_drift), last)
-    assert [one.kind for one in files.consequences] == ["outdated-checkout"]
-    assert bool(files.unprompted_refusal) is is_refused
+    assert remarks.outdated_warning(last, on_drift).refuses is is_refused
 
 
 @pytest.mark.parametrize(

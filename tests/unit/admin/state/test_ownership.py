@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from support.fakes.state_site import StateSite, planned, write
+from support.harm import is_refusing
 from unit.admin.state.test_state_plans import seen
 
 from logctl.admin.journal.applied import Applied, Claim, applied_from
@@ -73,7 +74,7 @@ def test_prune_deletes_no_super_user_unasked(site, super_user, is_refused):
     entries = {entry["name"]: applied_from(entry) for entry in json.loads(json.dumps(first.state_files.applied))}
     plan = planned([str(write(A, "shop", ["t"]))], snapshot, entries, prunes=True)
     assert "user.delete" in [step.action for step in plan.steps]
-    assert bool(plan.unprompted_refusal) == is_refused
+    assert is_refusing(plan) == is_refused
 
 
 @pytest.mark.parametrize("named", [lambda: [KAFKA], lambda: sorted(KAFKA.glob("*")), lambda: [KAFKA.absolute()]])

@@ -134,7 +134,7 @@ def test_delete_leaves_paused_users_and_those_in_subfolders():
 def test_delete_without_the_option_names_the_users_that_lose_access(kind, name, warned):
     scope = f"owner: strimzi\nscope: {{{kind}: ['*']}}"
     plan = ApplyState(load(BARE.replace("app", name), scope, strimzi_users=False)).plan(CLUSTER)
-    rows = plan.state_files.consequences
+    rows = plan.consequences
     assert [row.fields["users"] for row in rows if row.kind == "skipped-users-lose-access"] == warned
 
 
