@@ -21,6 +21,7 @@ from logctl.cli.service.run_command import PreparedService, ServiceCall, Service
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command, advising
 from logctl.common.errors import (
     DeadlineExceeded,
     Declined,
@@ -66,11 +67,12 @@ def prepare_mirror(
     requested = requested_definition(options, source.target.context, target.target.context)
     if dry_run_form is not None:
         _check_masks(source, target)
-        _show_dry_run(source, target, requested, dry_run_form, launch.timeout_s)
+        with advising(target.target):
+            _show_dry_run(source, target, requested, dry_run_form, launch.timeout_s)
         raise typer.Exit
     if once:
         for call in (source, target):
-            with call.connection_settings.client() as client:
+            with advising(call.target), call.connection_settings.client() as client:
                 Cluster(client).refresh(Deadline(launch.timeout_s))
     elif launch.mode == "--systemd-unit":
         _check_without_source(requested)
@@ -86,7 +88,8 @@ def prepare_mirror(
             if once:
                 result = copy_once(service, settings)
                 _warn_of_transactions(source, result, launch.timeout_s)
-                _summarize(requested.name, result)
+                with advising(target.target):
+                    _summarize(requested.name, result)
                 if not (result.topics or requested.copies_schemas):
                     raise NothingSelected(requested.name)
             else:
@@ -227,7 +230,7 @@ def _summarize(mirror: str, result: PassResult) -> None:
         counts = {"stopped partition": len(result.stops), "other problem": len(result.problems)}
         found = " and ".join(counted(count, noun) for noun, count in counts.items() if count)
         raise OperationFailed(
-            f"mirror {mirror} is incomplete: {found}", f"`logctl mirror status {mirror}` shows the mirror's state"
+            f"mirror {mirror} is incomplete: {found}", f"{Command(t'mirror status {mirror}')} shows the mirror's state"
         )
 
 
@@ -250,13 +253,14 @@ def _warn_of_transactions(source: ServiceCall, result: PassResult, timeout_s: fl
         places.setdefault(name, []).append(f"{place_text(partition)} (offsets {offset} to {end - 1})")
     for name, labels in list(places.items())[:_SHOWN_FAILURES]:
         output.warn(neutral(f"not copied, because {name} was open on the source cluster: {join_names(labels, 10)}"))
-    output.note("run the mirror again after the transactions have ended; `logctl txn producers --open` shows them")
+    show = Command("txn producers --open", on=source.target)
+    output.note(f"run the mirror again after the transactions have ended; {show} shows them")
 
 
 def _summarize_account(mirror: str, account: SourceAccount | None) -> None:
     from logctl.services.mirror.admin.account_report import account_lines, undecided_warning
 
-    command = f"`logctl mirror account {mirror}`"
+    command = str(Command(t"mirror account {mirror}"))
     if account is None:
         output.warn(f"the account of the source cluster could not be read; {command} reads it again")
         return

@@ -215,7 +215,7 @@ def run_command(
     if launch.has_metrics and dry_run:
         raise UsageError("--dry-run cannot be combined with --metrics-port: a dry run starts no service")
     if form is not None and not dry_run:
-        raise UsageError("--output requires --dry-run", "run `logctl mirror status` to see a mirror's state")
+        raise UsageError("--output requires --dry-run", "`mirror status` shows a mirror's state")
     if file == "-" and launch.mode is not None:
         raise UsageError(f"--file - (stdin) cannot be combined with {launch.mode}", "give --file a path")
     given = {

@@ -24,11 +24,6 @@ chain = _shell.chain
 print_lines = _shell.print_lines
 
 
-def to_stored(command: str) -> str:
-    """Translate a command of `join` into the syntax in which commands are stored."""
-    return posix_shell.join(split(command))
-
-
 def from_stored(command: str) -> str:
     """Translate a stored command for the operator's shell."""
     return join(posix_shell.split(command))

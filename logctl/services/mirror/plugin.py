@@ -55,7 +55,7 @@ PLUGIN = Plugin(
             pattern=r"__mirror\.[a-zA-Z0-9][a-zA-Z0-9._-]{0,99}\.(control|positions|offsets)",
             text="the state of a mirror",
             loss="the mirror can neither resume copying nor translate offsets; to remove the mirror, run "
-            "`logctl mirror delete`",
+            "`mirror delete`",
             growth="the mirror needs this topic to have exactly one partition, and will fail to start",
         ),
     ),

@@ -10,10 +10,10 @@ from typing import Final
 from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.client.names import RULES_TOPIC
 from logctl.client.service_records import SERVICE_FORMATS, customary_format
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
@@ -73,7 +73,7 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
 
 
 def service_topic_warnings(
-    session: Session, topics: Mapping[str, SavedTopic], command: Callable[[Sequence[str]], str]
+    session: Session, topics: Mapping[str, SavedTopic], command: Callable[[Sequence[str]], Command]
 ) -> Iterator[str]:
     """Yield at most three warnings about the topics that a restore leaves out, because they hold a service's state.
     `command` returns the command that restores the given topics with this restore's options."""
@@ -86,12 +86,12 @@ def service_topic_warnings(
         yield (
             f"this restore leaves out {lacking}; without them, new queries and connectors would write earlier records "
             f"again{counting}. After this restore, and before you apply SQL scripts or start a Connect worker, run "
-            f"`{command(list(roles))}`"
+            f"{command(list(roles))}"
         )
     if RULES_TOPIC in reasons:
         yield (
-            "the team's journal and rules are not restored; on a new cluster, run `logctl audit share --rules FILE`, "
-            "and adopt hotfixes in the state files before a job runs"
+            "the team's journal and rules are not restored; on a new cluster, run "
+            f"{Command('audit share --rules FILE')}, and adopt hotfixes in the state files before a job runs"
         )
     others = [name for name in reasons if name not in (RULES_TOPIC, STATUS_TOPIC, *roles)]
     if len(others) == 1:
@@ -142,7 +142,7 @@ def _connector_warnings(session: Session, store: BackupStore, topic: SavedTopic)
     for name, keys, command in registry_changes(connectors, registry_urls(session)):
         yield (
             f"connector {name} keeps the saved schema registry in {join_names(keys, 10)}; to use this cluster's "
-            f"registry, run {with_commands_for(session.target, command)} once the worker runs"
+            f"registry, run {command} once the worker runs"
         )
 
 
@@ -156,7 +156,7 @@ def _source_offset_warnings(session: Session, store: BackupStore, topic: SavedTo
                     names.add(name)
     for name in sorted(names):
         stale = stale_offsets_warning(name, "restored")
-        yield f"{stale.message}; {with_commands_for(session.target, stale.advice)}"
+        yield f"{stale.message}; {stale.advice}"
 
 
 def _newest_values(store: BackupStore, topic: SavedTopic) -> dict[bytes, bytes]:
@@ -215,7 +215,7 @@ def _query_warnings(
         advice = recovery_advice(failing, queries, histories, starts, "after the restore")
         yield (
             f"these SQL queries will fail, because a query cannot continue on a restored topic: "
-            f"{', '.join(query.id for query in failing)}; {with_commands_for(session.target, advice)}"
+            f"{', '.join(query.id for query in failing)}; {advice}"
         )
 
 

@@ -26,6 +26,7 @@ from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
 from logctl.client.names import TEAM_TOPICS, is_internal, no_match
 from logctl.client.positions import Range, TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
 from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, replaced_logs
@@ -51,7 +52,6 @@ from logctl.services.backup.model.store import BackupDamaged
 
 _RESOURCE: Final = Resource("backup-point", "new")
 _TRANSACTION_WAIT_S: Final = 2.0
-_TRANSACTION_HINT: Final = "find the transaction with `logctl txn list`, and repeat the command when it has ended"
 _SUPERSEDED_BYTES: Final = 1 << 20
 _NEVER_SAVED: Final = "internal topics, users, delegation tokens, and the settings of brokers and groups"
 
@@ -90,7 +90,7 @@ class CreateRequest(NamedTuple):
         excluded = matching(chosen, self.exclude)
         chosen = sorted(set(chosen).difference(excluded))
         if excluded and not chosen:
-            raise NotFound("--exclude leaves no topic to save", "`logctl topic list` shows the topics")
+            raise NotFound("--exclude leaves no topic to save", f"{Command('topic list')} shows the topics")
         arguments = CreateArguments(
             store=location,
             topics=list(self.topics),
@@ -122,6 +122,8 @@ class PointRun:
         self._points: list[Point] = []
         self.gaps: list[str] = []
         """The point's warnings about records that may be in no point."""
+        self.advice: dict[str, str] = {}
+        """By warning, the advice for this run's operator. The point does not store it."""
 
     def events(self) -> Generator[Event, None, Point]:
         session, source = self._session, self.source
@@ -136,7 +138,8 @@ class PointRun:
         self._earlier = {name: earlier for name, earlier in self._earlier.items() if name in source.topics}
         index = PointIndex(id=new_point_id(now_ms()), topics=source.topics)
         copy = RecordCopy(session, self._store, source, index["id"])
-        self._refuse_failures(_TRANSACTION_HINT if held_back else "")
+        hint = f"find the transaction with {Command('txn list')}, and repeat the command when it has ended"
+        self._refuse_failures(hint if held_back else "")
         yield from copy.run(self._take_over(index["id"]))
         self._refuse_failures()
         self.gaps += source.gap_warnings()
@@ -191,7 +194,9 @@ class PointRun:
     def _warn_of_lost_topics(self, hidden: Collection[str]) -> None:
         source, command = self.source, partial(replace_command, self._session, self._arguments["store"])
         whole = {name: topic for name, topic in source.topics.items() if name not in source.unfinished}
-        for sentence, is_gap in replaced_topics(self._store, self._points, whole, command):
+        for sentence, is_gap, earlier in replaced_topics(self._store, self._points, whole):
+            if earlier:
+                self.advice[sentence] = f"{command(earlier)} brings that topic back"
             (self.gaps if is_gap else source.warnings).append(sentence)
         absent = {name for point in self._points for name in point["topics"]}.difference(
             source.names, TEAM_TOPICS, hidden
@@ -353,7 +358,8 @@ def _events(session: Session, arguments: CreateArguments) -> RunningAction:
     except DeadlineExceeded as error:  # the outcome is known, unlike that of other steps
         raise OperationFailed(f"no point was added: {error.message}", error.hint) from error
     failing = run.gaps if arguments.get("fail_on_gaps") else ()
-    yield from (Remains(warning("backup-gap", sentence), sentence in failing) for sentence in point["warnings"])
+    for sentence in point["warnings"]:
+        yield Remains(warning("backup-gap", sentence, run.advice.get(sentence, "")), sentence in failing)
     yield from (Remains(warning("backup-incomplete", sentence), fails=True) for sentence in point["failures"])
     sentence = (
         f"saved point {point['id']} with {counted(len(point['topics']), 'topic')} and "

@@ -18,7 +18,6 @@ from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Ste
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.hidden import describes_all_groups
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.listings.units import size_text
@@ -40,6 +39,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.description import description_of
 from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import ranges
+from logctl.common.advice import Command, advising
 from logctl.common.errors import (
     AccessDenied,
     Cancelled,
@@ -57,11 +57,6 @@ from logctl.wire.closed_topics import SEAL_SETTINGS, is_restoring
 _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
 _WITHOUT: Final = "to delete without a backup, set LOGCTL_BACKUP=off for the command"
-_ANY_POINT: Final = "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
-_RETURNING_SEAL: Final = (
-    "to use a deleted topic's name again, restore the topic or run `logctl topic create`: after a restart of Apache "
-    "Kafka, a topic that another client has created can refuse writes too, which `logctl cluster health` then reports"
-)
 _REOPEN_S: Final = 10.0
 _LOST: Final = "records that arrive after the last save are lost"
 
@@ -135,8 +130,10 @@ def with_saving(plan: Plan, session: Session) -> Plan:
     warnings = (*plan.warnings, *_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted))
     if deleted and not describes_all_groups(session.cluster, session.deadline):
         warnings += (
-            f"the offsets of groups that you may not describe are not saved, so after an undo those groups skip or "
-            f"replay the records of {join_names(deleted)}; an administrator's `logctl backup create` saves them",
+            (
+                "the offsets of groups that you may not describe are not saved, so after an undo those groups skip or "
+                f"replay the records of {join_names(deleted)}; an administrator's {Command('backup create')} saves them"
+            ),
         )
     return plan._replace(steps=tuple(map(saving, plan.steps)), warnings=warnings)
 
@@ -155,7 +152,11 @@ def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mappi
             effect = RETRIED if honour_closed_topics(cluster, deadline) else FAILED
             yield f"writes to {names} are refused from the last save on, so that no record is lost: {effect}"
             if effect == FAILED:
-                yield _RETURNING_SEAL
+                yield (
+                    f"to use a deleted topic's name again, restore the topic or run {Command('topic create')}: after a "
+                    "restart of Apache Kafka, a topic that another client has created can refuse writes too, which "
+                    f"{Command('cluster health')} then reports"
+                )
         else:
             yield (
                 f"stop the producers of {names}: if this cluster applies the settings that keep them out, {FAILED}; "
@@ -253,7 +254,7 @@ class _Saving:
                 replace_settings(cluster, topic, wanted, deadline)
         except LogctlError as error:
             self._session.front_end.warn(
-                f"topic {self._name} may still be closed to producers: {error.message}; run `logctl cluster health`"
+                f"topic {self._name} may still be closed to producers: {error.message}; run {Command('cluster health')}"
             )
 
     def _without_seal(self, configs: Mapping[str, str]) -> dict[str, str]:
@@ -269,14 +270,23 @@ def _not_saved(error: LogctlError) -> OperationFailed:
 
 def saved_hint(steps: Sequence[Step], target: ClusterTarget, own_store: str | None) -> str:
     """Return the commands that restore what the steps have saved: deleted topics in place, trimmed topics as copies."""
+    with advising(target):
+        if any(SAVE_FIRST in step.arguments for step in steps):
+            return _hint_by_labels(steps)
+        return _hint_without_labels(steps, own_store)
+
+
+def _any_point_hint() -> str:
+    return f"look for a point with {Command('backup list')}, and run {Command('backup restore --point ID --as NAME')}"
+
+
+def _hint_by_labels(steps: Sequence[Step]) -> str:
     from logctl.services.backup.admin.successors import undo_source
 
-    if not any(SAVE_FIRST in step.arguments for step in steps):
-        return _hint_without_labels(steps, target, own_store)
     deletions: list[SavedDeletion] = [step.arguments[SAVE_FIRST] for step in steps if SAVE_FIRST in step.arguments]
-    found, restore = {}, restore_from(deletions[0]["store"])
+    found, location = {}, deletions[0]["store"]
     with suppress(LogctlError):
-        store = open_backups(deletions[0]["store"], None)
+        store = open_backups(location, None)
         points = store.points().points
         labelled = {point["deletion"]: point for point in points}
         for saved in deletions:
@@ -285,16 +295,14 @@ def saved_hint(steps: Sequence[Step], target: ClusterTarget, own_store: str | No
     if found and all(step.action == "topic.delete" for step in steps):
         from logctl.services.backup.admin.restore_advice import replace_hint
 
-        topics = " ".join(f"--topic {name}" for name in found)
-        return replace_hint(target, f"{restore} {topics} --point {max(found.values())} --replace")
-    copies = (f"{restore} --topic {name} --point {point} --as NAME" for name, point in found.items())
-    commands = [f"`{command_for(target, command)}`" for command in copies]
+        return replace_hint(restore_from(location, found, max(found.values()), "--replace"))
+    commands = [str(restore_from(location, [name], point, "--as", "NAME")) for name, point in found.items()]
     if not commands:
-        return _ANY_POINT
+        return _any_point_hint()
     return f"restore the saved records into a new topic with {join_names(commands)}"
 
 
-def _hint_without_labels(steps: Sequence[Step], target: ClusterTarget, own_store: str | None) -> str:
+def _hint_without_labels(steps: Sequence[Step], own_store: str | None) -> str:
     """Return the commands for steps that name no point: those of another machine, and deletions that saved nothing.
     Only the operator's own store is searched, because another machine's plan may be forged."""
     is_saved = any(step.arguments.get(AUTHOR_SAVES) for step in steps)
@@ -303,20 +311,22 @@ def _hint_without_labels(steps: Sequence[Step], target: ClusterTarget, own_store
     hints = []
     if commands:
         records = "the saved records" if is_saved else "the records of the last backup"
-        typed = " and ".join(f"`{command_for(target, command)}`" for command in commands.values())
+        typed = " and ".join(map(str, commands.values()))
         hints.append(f"to bring back {records}, run {typed}")
-    if missing := [f"--topic {name}" for name in deleted if name not in commands]:
+    if missing := [word for name in deleted if name not in commands for word in ("--topic", name)]:
         store = "a backup store that has the topic, if there is such a store"
         if is_saved:
-            store = "the store in which the plan's author has saved the records (`logctl audit show` names that store)"
-        command = command_for(target, " ".join(["logctl backup restore", *missing]))
-        hints.append(f"set {BACKUP_STORE_VARIABLE} to {store}, and run `{command}`")
+            store = (
+                f"the store in which the plan's author has saved the records ({Command('audit show')} names that store)"
+            )
+        command = Command(t"backup restore {missing}")
+        hints.append(f"set {BACKUP_STORE_VARIABLE} to {store}, and run {command}")
     if any(trimmed_topics(step) for step in steps):
-        hints.append(f"for trimmed records, in the store that `logctl audit show` names, {_ANY_POINT}")
+        hints.append(f"for trimmed records, in the store that {Command('audit show')} names, {_any_point_hint()}")
     return "; ".join(hints)
 
 
-def _last_point_commands(topic_ids: Mapping[str, str | None], url: str) -> dict[str, str]:
+def _last_point_commands(topic_ids: Mapping[str, str | None], url: str) -> dict[str, Command]:
     """Return, by name, the command that restores the last point of each topic that the store has with this id."""
     from logctl.services.backup.admin.successors import undo_source
 
@@ -328,7 +338,7 @@ def _last_point_commands(topic_ids: Mapping[str, str | None], url: str) -> dict[
         for name, topic_id in topic_ids.items():
             if own := [point for point in points if topic_id and point["topics"].get(name) == topic_id]:
                 point_id = undo_source(store, points, own[-1], name)["base"]
-                commands[name] = f"{restore_from(location)} --topic {name} --point {point_id}"
+                commands[name] = restore_from(location, [name], point_id)
     return commands
 
 
@@ -350,7 +360,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         points = [point for point in stored if point["deletion"] == step.arguments["label"]]
         if not points:
             message = f"the point from before the deletion of topic {name} was pruned from {store.url}, or is damaged"
-            raise NotFound(message, f"look for other points with `logctl backup list --topic {name}`")
+            raise NotFound(message, f"look for other points with {Command(t'backup list --topic {name}')}")
         command = partial(replace_command, session, step.arguments["store"])
         source = undo_source(store, stored, points[-1], name)
         namesakes = namesake_warnings(store, points_until(stored, points[-1]), source, command)
@@ -360,7 +370,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         if brokers := ",".join(map(str, step.arguments.get("brokers", ()))):
             warnings.append(
                 f"the cluster places topic {name} anew; to return the topic to its former brokers, then run "
-                f"`logctl reassign execute --topic {name} --to-brokers {brokers}`"
+                f"{Command(t'reassign execute --topic {name} --to-brokers {brokers}')}"
             )
         changes |= {change.resource: change for change in restore.changes}
         warnings += [*restore.warnings, *namesakes, *application_warnings(session, store, restore.steps)]

@@ -11,8 +11,8 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.protection import backup_stores
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.restore_advice import store_arguments
 
@@ -39,9 +39,8 @@ def _points_in(url: str, plan: Plan, session: Session) -> Iterator[Consequence]:
         f"until a full backup of the topic: {join_names(names)}"
     )
 
-    def command(verb: str, **arguments: object) -> str:
-        line = find("backup", verb).command_line({**store_arguments(session, location), **arguments})
-        return f"`{command_for(session.target, line)}`"
+    def command(verb: str, **arguments: object) -> Command:
+        return find("backup", verb).advised({**store_arguments(session, location), **arguments})
 
     steps = [f"run {command('create', topics=[topic], full=True)}"]
     if any(len(point["topics"]) > 1 for point in holders):

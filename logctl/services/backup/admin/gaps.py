@@ -13,9 +13,9 @@ from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.service_records import customary_format
-from logctl.services.backup.admin.successors import ReplaceCommand, is_restored_from, record_count
+from logctl.services.backup.admin.successors import is_restored_from, record_count
 from logctl.services.backup.model.points import HeldPartition, Point, SavedTopic, point_time_ms
-from logctl.services.backup.model.selection import used_namesakes, whole_topic
+from logctl.services.backup.model.selection import TopicSource, used_namesakes, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
 
@@ -38,10 +38,10 @@ def has_used_registry(points: Sequence[Point], topics: Iterable[str]) -> bool:
 
 
 def replaced_topics(
-    store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic], command: ReplaceCommand
-) -> Iterator[tuple[str, bool]]:
-    """Yield a warning for each topic that was created again since its last point, other than by a restore, and
-    whether the earlier topic was deleted unsaved. The warning offers the last topic of that name that had records."""
+    store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic]
+) -> Iterator[tuple[str, bool, TopicSource | None]]:
+    """Yield a warning for each topic that was created again since its last point, other than by a restore,
+    whether the earlier topic was deleted unsaved, and the last topic of that name that had records."""
     for name, topic in topics.items():
         last = _last_needed_point(points, name)
         if last is None or last["topics"][name] == topic["id"] or name in last["unfinished"]:
@@ -57,11 +57,12 @@ def replaced_topics(
         if count != 0:
             earlier = "the earlier topic" + (f" with {counted(count, 'record')}" if count else "")
             yield (
-                f"{sentence}; `{command(whole_topic(offered['id'], name))}` brings back {earlier}",
+                f"{sentence}; point {offered['id']} has {earlier}",
                 not last["deletion"],
+                whole_topic(offered["id"], name),
             )
         elif not last["deletion"]:
-            yield f"{sentence}; the earlier topic was empty at its last point, {last['id']}", True
+            yield f"{sentence}; the earlier topic was empty at its last point, {last['id']}", True, None
 
 
 def deleted_topics(points: Sequence[Point], absent: Iterable[str]) -> Iterator[str]:

@@ -15,6 +15,7 @@ from logctl.admin.restoring.denials import check_may_lift
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.target import restored_resource
 from logctl.admin.restoring.unfinished import unfinished_restores
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound, UsageError
 from logctl.common.patterns import matches
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
@@ -47,8 +48,8 @@ class GiveUpRequest(NamedTuple):
         if not (names := sorted(name for name in unfinished if matches(name, self.topics))):
             raise NotFound(
                 f"neither the store nor the journal has an unfinished restore of {', '.join(self.topics)}",
-                "`logctl cluster health` shows how to give up a restore that only a topic's settings mark, such as a "
-                "restore by release 0.6.0",
+                f"{Command('cluster health')} shows how to give up a restore that only a topic's settings mark, such "
+                "as a restore by release 0.6.0",
             )
         for name in names:
             check_may_lift(session.cluster, name, session.deadline)
@@ -63,8 +64,10 @@ class GiveUpRequest(NamedTuple):
             for name in names
         )
         warnings = tuple(
-            f"topic {name} keeps its present records and settings, and its next backup replaces the earlier points in "
-            f"restores; check for interim settings with `logctl config list --topic {name}`"
+            (
+                f"topic {name} keeps its present records and settings, and its next backup replaces the earlier points "
+                f"in restores; check for interim settings with {Command(t'config list --topic {name}')}"
+            )
             for name in names
         )
         changes = tuple(Change(restored_resource(name), None, {BY_STEP: True}) for name in names)

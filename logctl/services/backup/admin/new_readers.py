@@ -9,6 +9,7 @@ from logctl.admin.acls.rules import Filter, Rule, entry_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.connection.link import NotOffered
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.model.acl_safeguards import denies_without_acl
@@ -31,7 +32,7 @@ def reader_warnings(session: Session, old_name: str, new_name: str, restored: It
     condition = "" if AclIndex(acls).covers(AclResource.TOPIC, new_name) else "with allow.everyone.if.no.acl.found, "
     return [
         f"{condition}these users may read topic {new_name}, but not topic {old_name}: {join_names(readers, 20)}; "
-        f"to keep the records from them, first restrict {new_name} with `logctl acl grant`, or choose another name"
+        f"to keep the records from them, first restrict {new_name} with {Command('acl grant')}, or choose another name"
     ]
 
 

@@ -15,6 +15,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 from logctl.services.backup.model.points import Point, point_time_ms
@@ -26,7 +27,6 @@ from logctl.tier.store import StoredObject
 _ABANDONED_MS: Final = 24 * 3_600_000
 """A run without a point counts as ended when it has written nothing for this long."""
 _RESOURCE: Final = Resource("backup-store", "points")
-_DAMAGE_HINT: Final = "make a sound point with `logctl backup create --full`, and remove damaged points with --point ID"
 
 
 class PruneArguments(TypedDict):
@@ -50,7 +50,9 @@ class PruneRequest(NamedTuple):
         points, damaged = store.points()
         ids, removed = {*damaged, *(point["id"] for point in points)}, set(self.points)
         if unknown := sorted(removed - ids):
-            raise NotFound(f"{store.url} has no point {join_names(unknown)}", "`logctl backup list` shows the points")
+            raise NotFound(
+                f"{store.url} has no point {join_names(unknown)}", f"{Command('backup list')} shows the points"
+            )
         try:
             if self.age_ms is not None:
                 remaining = [point for point in points if point["id"] not in removed]
@@ -59,7 +61,10 @@ class PruneRequest(NamedTuple):
                 removed |= {point_id for point_id in ids - kept if now_ms() - point_time_ms(point_id) > self.age_ms}
             unneeded = _unneeded(store, _runs_used_by(store, removed), removed)
         except BackupDamaged as damage:
-            raise OperationFailed(f"cannot prune, because {damage.message}", _DAMAGE_HINT) from None
+            hint = (
+                f"make a sound point with {Command('backup create --full')}, and remove damaged points with --point ID"
+            )
+            raise OperationFailed(f"cannot prune, because {damage.message}", hint) from None
         session.deadline.renew()
         wants = SnapshotRequest(resources=(_RESOURCE,))
         plan = Plan(f"prune the backups in {store.url}", cluster_id=session.expected_cluster_id, wants=wants)

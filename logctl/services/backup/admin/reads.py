@@ -11,6 +11,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
+from logctl.common.advice import Command
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint
 from logctl.services.backup.model.points import Extent, Point, point_time_ms
@@ -97,8 +98,8 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None,
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))
     if max_age_ms is not None and (held := overdue_partitions(points, now_ms() - max_age_ms)):
         problem = (
-            f"open transactions have kept records of {join_names(held, 20)} unsaved for longer than --max-age; "
-            "find them with `logctl txn list`"
+            f"open transactions have kept records of {join_names(held, 20)} unsaved for longer than --max-age; find "
+            f"them with {Command('txn list')}"
         )
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))
     for sentence in store.lost_point_warnings():
@@ -125,8 +126,9 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None,
 def _damage_advice(points: Sequence[Point], faults: Sequence[BackupFault]) -> str:
     damaged = {point_id for fault in faults for point_id in fault["points"]}
     pruning = (
-        "remove the listed points with `logctl backup prune --point ID` when you no longer need their other records"
+        f"remove the listed points with {Command('backup prune --point ID')} when you no longer need their other "
+        "records"
     )
     if not points or max(damaged) > points[-1]["id"] or damaged & indispensable(points):
-        return f"make a sound point with `logctl backup create --full`; then {pruning}"
+        return f"make a sound point with {Command('backup create --full')}; then {pruning}"
     return f"the existing topics' last points are sound; {pruning}"

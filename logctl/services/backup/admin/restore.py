@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from hashlib import sha256
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.acls.acls import Grant
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.journal.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas.quotas import ImportQuotas, Quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, matching, require_matches
 from logctl.common.times import parse_time_ms
@@ -26,7 +26,7 @@ from logctl.services.backup.admin.gaps import has_used_registry
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
-from logctl.services.backup.admin.restore_advice import bare_restore_command, replace_command
+from logctl.services.backup.admin.restore_advice import replace_command, restore_command
 from logctl.services.backup.admin.restore_room import room_warnings
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_target import existing_topic
@@ -38,7 +38,9 @@ from logctl.services.backup.model.store import BackupStore
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
 from logctl.tier.store import ObjectDamaged, StoreFault
 
-_LIST_HINT: Final = "`logctl backup list -o wide` shows the points and their topics"
+
+def _list_hint() -> str:
+    return f"{Command('backup list -o wide')} shows the points and their topics"
 
 
 class RestoreRequest(NamedTuple):
@@ -110,8 +112,8 @@ class RestoreRequest(NamedTuple):
             warnings += reader_warnings(session, names[0], new_name, restored)
         if any(isinstance(operation, Grant) for operation in access):
             warnings.append(
-                "--acls also brings back the ACLs that were revoked after the backup; check `logctl acl list`, or "
-                "leave out --acls if state files declare your ACLs"
+                f"--acls also brings back the ACLs that were revoked after the backup; check {Command('acl list')}, "
+                "or leave out --acls if state files declare your ACLs"
             )
         ready = map(ReadyPlan, (Plan(title, warnings=tuple(warnings)), schemas, *plans))
         combined = CombinedOperation(title, (*ready, *access))
@@ -150,12 +152,11 @@ class RestoreRequest(NamedTuple):
         warnings += service_topic_warnings(session, of_services, partial(self._command_for_topics, session))
         return plans, refused
 
-    def _command_for_topics(self, session: Session, topics: Sequence[str]) -> str:
+    def _command_for_topics(self, session: Session, topics: Sequence[str]) -> Command:
         """Return the command that restores further topics under their own names, from the same time."""
         options = self.options._replace(name=None).command_arguments()
         arguments = {**options, "topics": topics, "point": self.point, "no_schemas": not self.schemas}
-        command = bare_restore_command(session, self.store.locate(session), self._until_ms(), arguments)
-        return command_for(session.target, command)
+        return restore_command(session, self.store.locate(session), self._until_ms(), arguments)
 
     def _replace_command(self, session: Session) -> ReplaceCommand:
         location, options = self.store.locate(session), self.options.command_arguments()
@@ -180,13 +181,13 @@ class RestoreRequest(NamedTuple):
         points, damaged = store.points()
         for point_id, damage in damaged.items():
             if self.point in (None, point_id):
-                raise OperationFailed(damage.message, f"name a sound point with --point ID; {_LIST_HINT}")
+                raise OperationFailed(damage.message, f"name a sound point with --point ID; {_list_hint()}")
             warnings.append(damage.message)
         if self.point is not None:
             cluster_id = next((point["cluster_id"] for point in points if point["id"] == self.point), None)
             points = [point for point in points if point["cluster_id"] == cluster_id and point["id"] <= self.point]
         if not points:
-            raise NotFound(f"{store.url} has no point {self.point or 'to restore'}", _LIST_HINT)
+            raise NotFound(f"{store.url} has no point {self.point or 'to restore'}", _list_hint())
         newest = {point["cluster_id"]: point["id"] for point in points}
         if len(newest) > 1:
             choices = ", or ".join(
@@ -201,7 +202,7 @@ class RestoreRequest(NamedTuple):
         ends = [points.index(point) + 1 for point in around(points, until_ms) if point]
         existing = {name for end in ends for name in existing_topics(points[:end])}
         if self.topics:
-            warnings += require_matches(self.topics, saved, "saved topic", "--topic", _LIST_HINT)
+            warnings += require_matches(self.topics, saved, "saved topic", "--topic", _list_hint())
         elif absent := sorted(saved - existing):
             warnings.append(
                 f"restored only with --topic, because they did not exist at the time: {join_names(absent, 10)}"
@@ -213,9 +214,9 @@ class RestoreRequest(NamedTuple):
         if excluded := matching(names, self.exclude):
             warnings.append(f"left out by --exclude: {join_names(excluded, 10)}")
             if not (names := sorted(set(names).difference(excluded))):
-                raise NotFound("--exclude leaves no topic to restore", _LIST_HINT)
+                raise NotFound("--exclude leaves no topic to restore", _list_hint())
         if not names:
-            raise NotFound("the point has no topic to restore", f"add --topic, --until or --point; {_LIST_HINT}")
+            raise NotFound("the point has no topic to restore", f"add --topic, --until or --point; {_list_hint()}")
         if (self.options.name is not None or self.end_offsets) and len(names) > 1:
             option = "--end-offset" if self.end_offsets else "--as"
             raise UsageError(f"{option} needs one topic, but {len(names)} are selected", "name the topic with --topic")

@@ -11,13 +11,12 @@ from logctl.admin.changes.snapshot import Resource, Topic
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.protection import only_backup_store
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.contexts.target_flags import command_for, with_commands_for
 from logctl.admin.journal.owners import read_owners
 from logctl.admin.journal.shapes import prose
 from logctl.admin.listings.wording import counted
 from logctl.admin.team.field_values import COUNTS, is_same
 from logctl.client.positions import Range
+from logctl.common.advice import Command
 from logctl.common.system import shell_words
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.model.points import SavedTopic
@@ -25,13 +24,8 @@ from logctl.services.backup.model.selection import TopicSource
 from logctl.tier.location import url_of
 
 
-def replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> str:
+def replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> Command:
     """Return the command that restores exactly this source with --replace. `options`: further arguments by name."""
-    return command_for(session.target, bare_replace_command(session, store, source, **options))
-
-
-def bare_replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> str:
-    """Return the command without the cluster's flags, as a plan stores it."""
     arguments = {
         "topics": [source["topic"]],
         "point": source["following"] or source["base"],
@@ -39,15 +33,15 @@ def bare_replace_command(session: Session, store: StoreLocation, source: TopicSo
         "replace": True,
         **options,
     }
-    return bare_restore_command(session, store, source["until_ms"], arguments)
+    return restore_command(session, store, source["until_ms"], arguments)
 
 
-def bare_restore_command(
+def restore_command(
     session: Session, store: StoreLocation, until_ms: int | None, arguments: Mapping[str, object]
-) -> str:
-    """Return `backup restore` from this store with these arguments by name, without the cluster's flags."""
+) -> Command:
+    """Return `backup restore` from this store with these arguments by name."""
     given = {**store_arguments(session, store), "until": None if until_ms is None else f"@{until_ms}", **arguments}
-    return find("backup", "restore").command_line({name: value for name, value in given.items() if value})
+    return find("backup", "restore").advised({name: value for name, value in given.items() if value})
 
 
 def store_arguments(session: Session, store: StoreLocation) -> dict[str, object]:
@@ -60,10 +54,9 @@ def store_arguments(session: Session, store: StoreLocation) -> dict[str, object]
     return {name: value for name, value in given.items() if value}
 
 
-def replace_hint(target: ClusterTarget, bare_command: str) -> str:
-    command = command_for(target, bare_command)
+def replace_hint(command: Command) -> str:
     return (
-        f"to keep the topic's new records behind the restored records, stop its clients and run `{command}`; "
+        f"to keep the topic's new records behind the restored records, stop its clients and run {command}; "
         "for a copy under another name, give --as NAME in place of --replace"
     )
 
@@ -89,14 +82,9 @@ def in_place_warnings(
         )
     if topic.replication_factor < factor and len(topic.partitions) <= count:
         least = saved["configs"].get("min.insync.replicas")
-        setting = (
-            f" and `logctl config set --topic {name} min.insync.replicas={least}`"
-            if least and int(least) <= factor
-            else ""
-        )
-        commands = with_commands_for(
-            session.target, f"`logctl topic alter {name} --replication-factor {factor}`{setting}"
-        )
+        commands = str(Command(t"topic alter {name} --replication-factor {factor}"))
+        if least and int(least) <= factor:
+            commands += f" and {Command(t'config set --topic {name} min.insync.replicas={least}')}"
         yield f"topic {name} keeps its replication factor {topic.replication_factor}; after the restore, run {commands}"
     own = unmarked(topic.configs or {})
     if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:
@@ -114,7 +102,7 @@ def state_file_warnings(session: Session, name: str, configs: Mapping[str, str],
     if (count := as_integer(entry.values.get("partitions")) or 0) > partitions:
         yield (
             f"topic {name} gets partitions={partitions}, but the state file of owner {entry.owner} declares {count}: "
-            f"afterwards add --revert-drift topic/{name} to `logctl state apply` of that owner's files"
+            f"afterwards add --revert-drift topic/{name} to {Command('state apply')} of that owner's files"
         )
     declared = {key: entry.values.get(key) for key in entry.declared if key not in (EXISTENCE, *COUNTS)}
     if other := {key: value for key, value in declared.items() if not is_same(key, value, configs.get(key), {})}:
@@ -124,5 +112,5 @@ def state_file_warnings(session: Session, name: str, configs: Mapping[str, str],
         yield (
             f"topic {name} gets {prose(restored)}, but the state file of owner {entry.owner} declares "
             f"{', '.join(wanted)}: add {options}, or afterwards add --revert-drift topic/{name} to "
-            "`logctl state apply` of that owner's files"
+            f"{Command('state apply')} of that owner's files"
         )

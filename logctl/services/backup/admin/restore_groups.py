@@ -14,7 +14,6 @@ from logctl.admin.changes.events import Remains
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.reset_files import write_positions
 from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.restoring.guard import Protection
@@ -99,8 +98,8 @@ def _running_consumers(groups: Collection[str]) -> Declined:
     return Declined(
         f"cannot restore the offsets of {named_groups(groups)} while consumers are running",
         "stop the consumers and repeat the command; a killed consumer counts until its session times out. With "
-        "--no-groups, `logctl backup restore` sets no offsets, so consumers of the restored topic may skip records. "
-        "After the restore of a deleted topic, restart the topic's producers",
+        "--no-groups, `backup restore` sets no offsets, so consumers of the restored topic may skip "
+        "records. After the restore of a deleted topic, restart the topic's producers",
     )
 
 
@@ -116,9 +115,9 @@ def topic_readers(session: Session, name: str) -> dict[str, str]:
 def unmoved_groups(session: Session, topic: str, moved: Collection[str]) -> Iterator[Remains]:
     """Yield a warning for the readers of a restored topic that got no offsets, as when they began after the preview."""
     if groups := sorted(topic_readers(session, topic).keys() - moved):
-        command = find("group", "reset").command_line({"groups": groups, "topic": [topic], "to_earliest": True})
+        command = find("group", "reset").advised({"groups": groups, "topic": [topic], "to_earliest": True})
         message = f"{named_groups(groups)} got no offsets in topic {topic}, and may skip records"
-        yield Remains(warning("groups-not-restored", message, f"stop the consumers, and run `{command}`"))
+        yield Remains(warning("groups-not-restored", message, f"stop the consumers, and run {command}"))
 
 
 def with_readers(topic: SavedTopic, readers: Mapping[str, str]) -> SavedTopic:
@@ -226,7 +225,7 @@ def _refusals(session: Session, topic: Topic, refused: Mapping[str, str], wanted
         session.front_end.warn(f"cannot write {path}: {error.strerror}; its lines are {' '.join(text.splitlines())}")
     for reason in sorted(set(refused.values())):
         groups = [name for name in positions if refused[name] == reason]
-        reset = find("group", "reset").command_line({"groups": groups, "from_file": str(path)})
+        reset = find("group", "reset").advised({"groups": groups, "from_file": str(path)})
         message = f"{named_groups(groups)} got no offsets in topic {topic.name}: {reason}"
-        advice = f"to continue at the saved offsets, stop the consumers and run `{command_for(session.target, reset)}`"
+        advice = f"to continue at the saved offsets, stop the consumers and run {reset}"
         yield Remains(warning("groups-not-restored", message, advice, topic=topic.name, groups=groups), fails=True)

@@ -8,6 +8,7 @@ from itertools import takewhile
 from typing import Final, NoReturn
 
 from logctl.admin.restoring.batches import PlainBatch, built_batch, is_plain
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 from logctl.services.backup.admin.retries import parallel_requests
 from logctl.services.backup.model.points import Extent, is_compacted
@@ -21,7 +22,8 @@ _READ_AHEAD_THREADS: Final = 2
 
 def refuse_damage(damage: BackupDamaged) -> NoReturn:
     hint = (
-        "choose a --point that `logctl backup verify` does not list, or add --skip-damaged to restore the other records"
+        f"choose a --point that {Command('backup verify')} does not list, or add --skip-damaged to restore the other "
+        "records"
     )
     raise OperationFailed(damage.message, hint)
 

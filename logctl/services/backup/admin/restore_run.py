@@ -40,8 +40,9 @@ from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.topics.delete_records import TrimArguments, trim
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Backoff, now_ms
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed
-from logctl.common.system import shell_words
+from logctl.common.system import posix_shell
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.joining import RestoreContent, TopicJoin, content_of
 from logctl.services.backup.admin.location import StoreLocation, open_backups
@@ -52,7 +53,7 @@ from logctl.services.backup.admin.replacing import (
     refuse_producers,
     save_successor,
 )
-from logctl.services.backup.admin.restore_advice import bare_replace_command, replace_hint
+from logctl.services.backup.admin.restore_advice import replace_command, replace_hint
 from logctl.services.backup.admin.restore_copy import RestoredPartition, TopicCopy
 from logctl.services.backup.admin.restore_groups import (
     RestoreConsumers,
@@ -235,7 +236,7 @@ class _TopicRestore:
             self._ledger.end(topic)
         except LogctlError as error:
             message = f"topic {self._name} is complete, but still counts as an unfinished restore: {error.message}"
-            hint = f"with the right to write there, run `logctl backup restore --topic {self._name} --give-up`"
+            hint = f"with the right to write there, run {Command(t'backup restore --topic {self._name} --give-up')}"
             yield Remains(warning("restore-not-ended", message, hint), fails=False)
 
     def _replace(self, topic: Topic) -> Iterator[Event]:
@@ -363,12 +364,13 @@ class _TopicRestore:
         arguments, hints = self._arguments, [error.hint]
         if isinstance(error, OtherRecords | OtherProducer):
             new_name = None if self._name == arguments["source"]["topic"] else self._name
-            command = shell_words.from_stored(arguments.get("replace_command", "")) or bare_replace_command(
-                self._session, arguments["store"], arguments["source"], name=new_name
-            )
-            hints = [replace_hint(self._session.target, command)]
+            if words := posix_shell.split(arguments.get("replace_command", ""))[1:]:
+                command = Command(t"{words}")
+            else:
+                command = replace_command(self._session, arguments["store"], arguments["source"], name=new_name)
+            hints = [replace_hint(command)]
         elif self._is_unfinished and not isinstance(error, RecordsAltered):
-            hints.append("`logctl audit resume last` continues the restore")
+            hints.append(f"{Command('audit resume last')} continues the restore")
         if self._is_unfinished:
             hints.append(
                 f"topic {self._name} is an unfinished restore: records and the offsets of groups may be missing"

@@ -34,6 +34,7 @@ from logctl.client.deadline import now_ms
 from logctl.client.description import description_of
 from logctl.client.positions import offsets_request
 from logctl.client.validation import may_validate
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.model.points import SavedTopic, extents_of
@@ -113,8 +114,8 @@ class SettingsChoice:
         self.raised_from = {name: values[name] for name in raised}
         if error:
             if error.kafka_name in _OBJECTIONS:
-                error.hint = "replace a saved setting with `logctl backup restore --config NAME=VALUE`, or drop it "
-                error.hint += "with --config NAME="
+                replacing = Command("backup restore --config NAME=VALUE")
+                error.hint = f"replace a saved setting with {replacing}, or drop it with --config NAME="
                 if configs.get(TOPIC_SWITCH) == "true" and not self._refusal({**configs, TOPIC_SWITCH: "false"}):
                     error.hint = (
                         f"the topic was tiered: give the brokers a remote store, or add --config {TOPIC_SWITCH}="
@@ -179,7 +180,7 @@ class SettingsChoice:
         shown = duration_text(int(raised)) if name == "retention.ms" else size_text(int(raised))
         return (
             f"{sentence}, so the topic gets {name}={raised} ({shown}); when the old records may go, run "
-            f"`logctl config set --topic {self._name} {name}={limit}`"
+            f"{Command(t'config set --topic {self._name} {name}={limit}')}"
         )
 
     def _refusal(self, configs: Mapping[str, str]) -> LogctlError | None:
@@ -289,7 +290,7 @@ def _change_denial(session: Session, name: str, configs: Mapping[str, str]) -> L
 def _needs_right(name: str, interim: Mapping[str, str]) -> str:
     return (
         f"topic {name} needs {settings_text(interim)} while its records are written, and the change back needs "
-        f"alter-configs on the topic; get that right, or keep the values: run `logctl backup restore` with "
+        f"alter-configs on the topic; get that right, or keep the values: run {Command('backup restore')} with "
         f"--topic {name} {_config_options(interim)}"
     )
 
@@ -300,7 +301,7 @@ def _config_options(configs: Mapping[str, str]) -> str:
 
 def _without_oldest(limits: Mapping[str, str]) -> str:
     options = _config_options(limits)
-    return f"`logctl backup restore` with {options} restores the topic, and lets the oldest records expire"
+    return f"{Command('backup restore')} with {options} restores the topic, and lets the oldest records expire"
 
 
 def _trial_name(name: str) -> str:

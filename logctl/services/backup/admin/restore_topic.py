@@ -13,7 +13,6 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
 from logctl.admin.changes.state_check import agrees
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.units import size_text, time_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.denials import check_may_lift
@@ -25,14 +24,15 @@ from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.names import RULES_TOPIC, TEAM_TOPICS
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined
-from logctl.common.system import shell_words
+from logctl.common.system import posix_shell
 from logctl.services.backup.admin.joining import content_of
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.admin.replacing import refuse_producers
 from logctl.services.backup.admin.restore_advice import (
-    bare_replace_command,
     in_place_warnings,
+    replace_command,
     replace_hint,
     replacement_sentence,
     state_file_warnings,
@@ -84,7 +84,7 @@ def _other_settings(topic: Topic, final: Mapping[str, str]) -> Iterator[str]:
     if other := {name: value for name, value in own if name in RECORD_SETTINGS and final.get(name) != value}:
         yield (
             f"topic {topic.name} has {settings_text(other)}, unlike the backup; if a stopped restore has left that, "
-            f"correct it with `logctl config set --topic {topic.name}`"
+            f"correct it with {Command(t'config set --topic {topic.name}')}"
         )
 
 
@@ -120,7 +120,7 @@ class TopicPlanner:
             self._refuse_trimmed(existing)
             self._refuse_other_settings(existing)
             return Plan(f"restore topic {name}", notes=(f"topic {name} was already restored, and is left as it is",))
-        command = bare_replace_command(session, location, self._source, **self._options.command_arguments())
+        command = replace_command(session, location, self._source, **self._options.command_arguments())
         protection = choose_protection(session.cluster, name, session.deadline)
         state = self._checked_state(existing, command, protection) if existing else None
         is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
@@ -143,7 +143,7 @@ class TopicPlanner:
             fills=state is TargetState.EMPTY,
             continues=state is TargetState.PARTIAL,
             replace=self._replaces and existing is not None,
-            replace_command=shell_words.to_stored(command),
+            replace_command=posix_shell.join(["logctl", *command.words]),
             raised_from=choice.raised_from,
         )
         if state in (None, TargetState.EMPTY, TargetState.USED):
@@ -174,10 +174,10 @@ class TopicPlanner:
             return
         if lacks_operation(topic_operations(cluster, [name], self._session.deadline).get(name, -1), "write"):
             principal = cluster.client.principal or "User:NAME"
-            grant = shell_words.join(["logctl", "acl", "grant", "--principal", principal, "--topic", name])
+            grant = Command(t"acl grant --principal {principal} --topic {name} --operation write")
             raise AccessDenied(
                 f"the restore needs Write on topic {name}",
-                f"restore as another user, or ask an administrator for `{grant} --operation write`",
+                f"restore as another user, or ask an administrator for {grant}",
             )
 
     def _check_consumers(self, groups: Mapping[str, str], protection: Protection) -> None:
@@ -253,8 +253,8 @@ class TopicPlanner:
             return
         point_id, (points, _) = self._source["base"] or self._source["following"], self._store.points()
         if any(point["id"] == point_id and point["cluster_id"] != self._session.cluster.cluster_id for point in points):
-            command = command_for(self._session.target, "logctl audit share --rules FILE")
-            yield f"the restored rules of another cluster are inactive here; publish them with `{command}`"
+            command = Command("audit share --rules FILE")
+            yield f"the restored rules of another cluster are inactive here; publish them with {command}"
 
     def _check_objects(self) -> None:
         for damage in self._store.absent(self._extents).values():
@@ -288,10 +288,10 @@ class TopicPlanner:
         if not agrees(topic.configs, {name: value or None for name, value in self._options.configs.items()}, {}):
             raise Declined(
                 f"topic {topic.name} already exists with other settings than --config gives",
-                f"change them with `logctl config set --topic {topic.name}`, or restore with --as NAME",
+                f"change them with {Command(t'config set --topic {topic.name}')}, or restore with --as NAME",
             )
 
-    def _checked_state(self, topic: Topic, command: str, protection: Protection) -> TargetState:
+    def _checked_state(self, topic: Topic, command: Command, protection: Protection) -> TargetState:
         """Refuse a topic that plainly cannot take the records. The step compares all records."""
         content, factor = self._content, self._options.replication_factor
         if topic.internal and topic.name not in TEAM_TOPICS:
@@ -307,14 +307,14 @@ class TopicPlanner:
         if factor not in (None, topic.replication_factor) and len(topic.partitions) <= content.partition_count:
             raise Declined(
                 f"topic {topic.name} already exists with replication factor {topic.replication_factor}",
-                f"first run `logctl topic alter {topic.name} --replication-factor {factor}`",
+                f"first run {Command(t'topic alter {topic.name} --replication-factor {factor}')}",
             )
         on_damage = (lambda damage: None) if self._options.skip_damaged else refuse_damage
         records_of = partial(PartitionRecords, self._store, content.selected, on_damage=on_damage)
         check = TargetCheck(self._session, topic, records_of, content.start_offsets)
         state = check.state(content.partition_count, self._ledger, protection)
         if state is TargetState.USED and not self._replaces:
-            raise used_topic(topic, content.partition_count, replace_hint(self._session.target, command))
+            raise used_topic(topic, content.partition_count, replace_hint(command))
         if state is TargetState.ALIKE:
             self._refuse_other_settings(topic)
             unless = ", unless they differ" if self._replaces else ""

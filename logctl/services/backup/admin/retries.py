@@ -11,6 +11,7 @@ from typing import Final
 
 from logctl.admin.tier.store_contents import in_parallel
 from logctl.client.deadline import Backoff, Deadline
+from logctl.common.advice import advising, selected_cluster
 from logctl.common.errors import Cancelled
 from logctl.tier.store import ObjectStore, StoredObject, StoreFault
 
@@ -30,11 +31,12 @@ def parallel_requests[Item, Result](
 ) -> Iterator[Result]:
     """Yield the results in the order of the items. After an error or Ctrl-C, the threads stop their retries, which
     would otherwise delay the exit of the process."""
-    abandoned = threading.Event()
+    abandoned, cluster = threading.Event(), selected_cluster.get()
 
     def call(item: Item) -> Result:
         _worker.abandoned = abandoned
-        return function(item)
+        with advising(cluster):
+            return function(item)
 
     try:
         yield from in_parallel(call, items, threads)

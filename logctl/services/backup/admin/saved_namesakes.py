@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 
 from logctl.admin.changes.consequence import Consequence, Urgency, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import join_names
 from logctl.admin.team.field_values import changed_values
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
-from logctl.common.system import shell_words
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 
 
-def restore_from(store: StoreLocation) -> str:
-    return shell_words.join(["logctl", "backup", "restore", "--store", store["url"]])
+def restore_from(store: StoreLocation, topics: Iterable[str], point_id: str, *options: str) -> Command:
+    """Return the command that restores these topics from a point of this store."""
+    named = [word for topic in topics for word in ("--topic", topic)]
+    return Command(t"backup restore --store {store['url']} {named} --point {point_id} {list(options)}")
 
 
 def saved_namesakes(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -42,13 +44,13 @@ def saved_namesakes(plan: Plan, session: Session) -> Iterator[Consequence]:
             if not (missing := missing_namesakes(session, store, points, name, topic, declared.get(name, {}))):
                 continue
             chosen, *others = missing
-            restore = f"{restore_from(location)} --topic {name} --point {chosen.point_id}"
-            replacing = f"stop the topic's clients and run `{command_for(session.target, f'{restore} --replace')}`"
+            restore = partial(restore_from, location, [name], chosen.point_id)
+            replacing = f"stop the topic's clients and run {restore('--replace')}"
             if topic:
                 finding, advice = f"topic {name} was created again, perhaps by a producer", replacing
             else:
                 finding = f"this plan creates topic {name} empty"
-                advice = f"run `{command_for(session.target, restore)}` before the apply, or {replacing} afterwards"
+                advice = f"run {restore()} before the apply, or {replacing} afterwards"
             if others:
                 places = join_names([f"point {other.point_id} ({other.size})" for other in others], 5)
                 advice += f"; the store also has that name in {places}"

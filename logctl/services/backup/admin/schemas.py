@@ -11,6 +11,7 @@ from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.system.folders import state_home
 from logctl.common.system.private_folders import make_private_folder
@@ -91,7 +92,7 @@ def _import_plan(session: Session, export: RegistryExport, *, is_source: bool) -
     except OperationFailed as error:
         hint = (
             "name an empty registry with --registry; if no record uses the registry's subjects yet, as after a first "
-            "`state apply`, remove each with `logctl schema delete SUBJECT` and again with --permanent; or "
+            f"`state apply`, remove each with {Command('schema delete SUBJECT')} and again with --permanent; or "
         )
         raise OperationFailed(error.message, hint + _WITHOUT) from None
     plan = operation.plan(observe(session, operation.wants()))

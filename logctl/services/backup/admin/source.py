@@ -116,9 +116,9 @@ class BackupSource:
             if not replaced.is_trim:  # a trim saves the topic before it changes the policy
                 values = {name: value for name, value in {**values, **replaced.own}.items() if value is not None}
         if has_interim_settings(values) or topic.name in self._begun:
-            advice = "`logctl cluster health` shows how to finish that restore or give it up"
+            advice = "`cluster health` shows how to finish that restore or give it up"
             if topic.name in self._begun:
-                advice = f"repeat that restore, or end it with `logctl backup restore --topic {topic.name} --give-up`"
+                advice = f"repeat that restore, or end it with `backup restore --topic {topic.name} --give-up`"
             self.unfinished.append(topic.name)
             self.warnings.append(
                 f"topic {topic.name} is an unfinished restore, so restores prefer its earlier points; {advice}"

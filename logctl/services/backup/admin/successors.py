@@ -7,14 +7,15 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import Command
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import Point, SavedTopic, extents_of
 from logctl.services.backup.model.selection import TopicSource, namesakes, used_namesakes, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 from logctl.wire.records import Record
 
-ReplaceCommand = Callable[[TopicSource], str]
-"""Returns the command line that restores a source with --replace."""
+ReplaceCommand = Callable[[TopicSource], Command]
+"""Returns the command that restores a source with --replace."""
 
 
 def record_count(topic: SavedTopic) -> int:
@@ -88,7 +89,7 @@ def namesake_warnings(
             continue
         if point["id"] < taken["id"] and _count(store, point, name) == 0:
             continue
-        advice = f"if you need that topic, run `{command(whole_topic(point['id'], name))}`"
+        advice = f"if you need that topic, run {command(whole_topic(point['id'], name))}"
         if name in point["unfinished"]:
             yield f"the store also has an unfinished restore of topic {name}; {advice}"
             continue

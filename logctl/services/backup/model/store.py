@@ -21,6 +21,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any, Final, NamedTuple, Protocol
 
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, Unsupported
 from logctl.services.backup.model.extent_lists import ExtentList, ListedRange, Place, StoredIndex, split_index
 from logctl.services.backup.model.points import Extent, Point, PointIndex
@@ -50,7 +51,9 @@ class BackupDamaged(ObjectDamaged):
     """An object of a backup is missing, or differs from what was written."""
 
     def __init__(self, key: str, problem: str) -> None:
-        super().__init__(f"the backup's object {key} {problem}", "`logctl backup verify` lists the affected points")
+        super().__init__(
+            f"the backup's object {key} {problem}", f"{Command('backup verify')} lists the affected points"
+        )
         self.key, self.problem = key, problem
 
 

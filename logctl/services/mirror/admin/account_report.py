@@ -9,6 +9,7 @@ from typing import Final
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
+from logctl.common.advice import Command
 from logctl.services.mirror.admin.account_listing import AccountCounts, AccountSummary, ListedAccount, ListedAccountItem
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
 
@@ -21,7 +22,7 @@ _NOUNS: Final = {kind: kind.value for kind in AccountKind} | {
     AccountKind.USER: "SCRAM user",
     AccountKind.SUBJECT: "schema subject",
 }
-_BY_STATE: Final = "copy them with `logctl state export --kind {}` and `logctl state apply`"
+_BY_STATE: Final = "copy them with `state export --kind {}` and `state apply`"
 _UNSEEN_DENY: Final = (
     "the source's ACLs cannot be read, so topics or groups that a DENY hides from the user are unknown"
 )
@@ -56,18 +57,18 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
     AccountReason.NOT_REQUESTED: ("the mirror runs without --schemas", "add --schemas"),
     (AccountReason.NOT_SUPPORTED, AccountKind.ACL): (
         "a mirror copies only the ACLs of topics, groups and transactional ids",
-        "add them on the target with `logctl acl grant`",
+        "add them on the target with `acl grant`",
     ),
     AccountReason.NARROWED: (
         "narrowed to the mirrored names, so names that are created later are not covered",
-        "after the failover, add the pattern on the target with `logctl acl grant`",
+        "after the failover, add the pattern on the target with `acl grant`",
     ),
     AccountReason.AT_FAILOVER: ("held back, so that applications do not write to the target yet", ""),
     AccountReason.DIFFERS: ("the target has another value", "change the target if clients depend on it"),
     (AccountReason.NOT_SUPPORTED, AccountKind.GROUP): ("the target cluster cannot hold the group's offsets", ""),
     (AccountReason.NOT_SUPPORTED, AccountKind.USER): (
         "a cluster does not reveal credentials",
-        "set the passwords on the target with `logctl user create`",
+        "set the passwords on the target with `user create`",
     ),
     (AccountReason.NOT_SUPPORTED, AccountKind.QUOTA): ("a mirror copies no quotas", _BY_STATE.format("quotas")),
     AccountReason.AFTER_FAILOVER: ("not copied by the time of the failover", "start a new mirror for these names"),
@@ -81,8 +82,8 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
         "conflicts with the target's registry",
         "resolve the conflict, or add --exclude-subject if no mirrored record uses the subject",
     ),
-    AccountReason.STOPPED: ("copying has stopped", "`logctl mirror status` shows the remedy"),
-    AccountReason.NOT_MOVED: ("the offsets are not on the target", "`logctl mirror groups` shows the cause"),
+    AccountReason.STOPPED: ("copying has stopped", "`mirror status` shows the remedy"),
+    AccountReason.NOT_MOVED: ("the offsets are not on the target", "`mirror groups` shows the cause"),
     AccountReason.UNREADABLE: ("the offsets cannot be read", "the user needs Describe on the group and its topics"),
 }
 
@@ -178,7 +179,7 @@ def account_warnings(account: SourceAccount, warned_acls: Collection[str] = ()) 
         warnings.append(f"{named_items(narrowed)}: {'; '.join(explanation(narrowed[0]))}")
     if differing := [item for item in account.items if item.reason is AccountReason.DIFFERS]:
         warnings.append(
-            f"the clusters differ in {named_items(differing)}; `logctl mirror account -o wide` has the values"
+            f"the clusters differ in {named_items(differing)}; {Command('mirror account -o wide')} has the values"
         )
     return warnings
 
@@ -253,7 +254,7 @@ def _named_groups(account: SourceAccount) -> list[tuple[str, str, list[AccountIt
 
 def _label_and_sentence(item: AccountItem) -> tuple[str, str]:
     if item.other_mirror:
-        return f"copied by mirror {item.other_mirror}", f"`logctl mirror verify {item.other_mirror}` compares them"
+        return f"copied by mirror {item.other_mirror}", f"`mirror verify {item.other_mirror}` compares them"
     if item.deleted_records and item.reason is None and item.kind is AccountKind.TOPIC:
         cause = "the copy's retention" if item.is_by_retention else "a trim or an earlier retention setting"
         return "only on the source", f"deleted on the target by {cause}"

@@ -17,6 +17,7 @@ from logctl.client.admin.share_positions import read_offsets
 from logctl.client.deadline import Deadline, now_ms, wait_until
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
 from logctl.services.mirror.admin.account import mirror_account
 from logctl.services.mirror.admin.account_report import left_out_sentence
@@ -42,7 +43,10 @@ from logctl.services.mirror.model.names import check_mirror_name
 
 _INSTANCE_EXIT_S: Final = 5.0
 _PROPAGATION_S: Final = 10.0
-_REPEAT: Final = "repeat `logctl mirror failover`"
+
+
+def _repeat_hint(mirror: str) -> str:
+    return f"repeat {Command(t'mirror failover {mirror}')}"
 
 
 @action("mirror.stop")
@@ -91,12 +95,14 @@ def _stopping(session: Session, arguments: StopArguments, quiet_s: float | None)
             )
             raise FailoverRefused(refused.message, hint) from None
         except LogctlError as error:
-            error.hint = "; ".join(filter(None, (error.hint, f"the mirror has stopped copying: {_REPEAT}")))
+            error.hint = "; ".join(filter(None, (error.hint, f"the mirror has stopped copying: {_repeat_hint(name)}")))
             raise
     _wait_for_instances(target, name, deadline)
     control = _unstopped_control(target, name, deadline)
     if not control.phase.is_failed_over:
-        raise StalePlan(f"cannot finish the failover: another command has made mirror {name} active again", _REPEAT)
+        raise StalePlan(
+            f"cannot finish the failover: another command has made mirror {name} active again", _repeat_hint(name)
+        )
     _refuse_stale(control, digest)
     write_stage(target, name, FailoverStage.STOPPED, control.phase, deadline)
     return {failover_resource(name): None}
@@ -110,7 +116,7 @@ def _unstopped_control(target: Cluster, name: str, deadline: Deadline) -> Mirror
 
 
 def _overtaken(name: str) -> StalePlan:
-    hint = f"run `logctl mirror status {name}` to see the mirror's state"
+    hint = f"run {Command(t'mirror status {name}')} to see the mirror's state"
     return StalePlan(f"mirror {name} has been failed over by another command", hint)
 
 
@@ -123,7 +129,7 @@ def _refuse_stale(control: MirrorControl, digest: str) -> None:
             "the source cluster's topic settings or ACLs have changed since the preview, and the failover of "
             f"mirror {control.name} would apply them to the target cluster"
         )
-        raise StalePlan(message, _REPEAT)
+        raise StalePlan(message, _repeat_hint(control.name))
 
 
 def _wait_for_instances(target: Cluster, name: str, deadline: Deadline) -> None:
@@ -138,7 +144,7 @@ def _wait_for_instances(target: Cluster, name: str, deadline: Deadline) -> None:
 def _stopped_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMirror:
     mirror = read_mirror(cluster, name, deadline)
     if failover_stage(mirror.control) < FailoverStage.STOPPED:
-        raise StalePlan(f"the failover cannot continue: mirror {name} has not been stopped", _REPEAT)
+        raise StalePlan(f"the failover cannot continue: mirror {name} has not been stopped", _repeat_hint(name))
     return mirror
 
 
@@ -157,7 +163,7 @@ def move_groups(session: Session, arguments: MoveGroupsArguments, dry: bool) -> 
     pending = [one for one in plan.translations if one.group not in phase.groups]
     groups = by_group(pending)
     failures = {**plan.failures, **commit_groups(cluster, definition, plan._replace(translations=pending), deadline)}
-    moved = _committed_offsets(cluster, groups, failures, deadline)
+    moved = _committed_offsets(cluster, name, groups, failures, deadline)
     ControlWriter(cluster, name).write_phase(phase._replace(groups=moved), deadline)
     outcomes = ExplainedOutcomes()
     for group in dict.fromkeys((*planned, *groups)):
@@ -173,7 +179,7 @@ def move_groups(session: Session, arguments: MoveGroupsArguments, dry: bool) -> 
             )
         elif group in planned and outcomes[resource] is None:
             reasons = group_exceptions(group, found) or [f"group {group} has no offsets to move to the target cluster"]
-            outcomes[resource] = OperationFailed("; ".join(reasons), _REPEAT)
+            outcomes[resource] = OperationFailed("; ".join(reasons), _repeat_hint(name))
         for sentence in group_exceptions(group, found) if group not in planned else ():
             if sentence not in arguments["warned"]:
                 cluster.warn_operator(sentence)
@@ -184,7 +190,7 @@ def move_groups(session: Session, arguments: MoveGroupsArguments, dry: bool) -> 
 
 
 def _committed_offsets(
-    target: Cluster, groups: Mapping[str, Sequence[GroupTranslation]], failures: Failures, deadline: Deadline
+    target: Cluster, name: str, groups: Mapping[str, Sequence[GroupTranslation]], failures: Failures, deadline: Deadline
 ) -> dict[str, dict[TopicPartition, int]]:
     """The groups whose translated offsets are seen on the target. Adds the other movable groups to `failures`."""
     wanted = {
@@ -201,7 +207,7 @@ def _committed_offsets(
             moved[group] = offsets
         else:
             message = f"the target cluster does not report the offsets that the failover committed for group {group}"
-            failures.setdefault(f"group {group}", OperationFailed(message, _REPEAT))
+            failures.setdefault(f"group {group}", OperationFailed(message, _repeat_hint(name)))
     return moved
 
 
@@ -232,7 +238,7 @@ def complete_mirror(session: Session, arguments: MirrorArguments, dry: bool) -> 
             f"the failover of mirror {name} is not complete: some topic settings or ACLs of the source cluster "
             "are not yet in effect on the target cluster"
         )
-        raise OperationFailed(message, _REPEAT)
+        raise OperationFailed(message, _repeat_hint(name))
     write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
     left_out = left_out_sentence(mirror_account(session, read_mirror(cluster, name, deadline), None))
     sentence = f"mirror {name} has failed over: start the clients on the target cluster"

@@ -12,6 +12,7 @@ from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_states import named_groups
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.services.mirror.admin.backlog import first_with_records
 from logctl.services.mirror.admin.finding import FoundMirror
@@ -25,6 +26,7 @@ from logctl.services.mirror.admin.partition_progress import (
     read_source_logs,
     running_statuses,
     source_fault,
+    stop_advice,
     with_purges,
 )
 from logctl.services.mirror.model.control import ControlReader, MirrorControl, running_instances
@@ -34,12 +36,18 @@ from logctl.services.mirror.model.progress import PartitionStop, StopCause
 from logctl.services.mirror.model.source_history import SourceHistory
 
 _POLL_S: Final = 0.25
-_WITHOUT_SOURCE: Final = "to fail over without the uncopied records, run `logctl mirror failover --source-lost`"
-FOLLOW_HINT: Final = (
-    "wait for the mirror's next check of the source cluster (at the start of `logctl mirror run`, then every "
-    "--topic-interval), and repeat the failover; `logctl mirror status` shows the mirror's problems"
-)
 _WITHOUT_SCHEMAS: Final = "to fail over without copying the schemas, first run the mirror without --schemas"
+
+
+def follow_hint(mirror: str) -> str:
+    return (
+        "wait for the mirror's next check of the source cluster (at the start of `logctl mirror run`, then every "
+        f"--topic-interval), and repeat the failover; {Command(t'mirror status {mirror}')} shows the mirror's problems"
+    )
+
+
+def _without_source_hint(mirror: str) -> str:
+    return f"to fail over without the uncopied records, run {Command(t'mirror failover {mirror} --source-lost')}"
 
 
 class FailoverRefused(OperationFailed):
@@ -114,10 +122,10 @@ class CatchUp:
             for partition, bounds in logs.bounds.items()
             if (start := bounds.copy_start(positions.get(partition))) < bounds.stable
         }
-        pending, hint = self._check_copies(positions, logs.bounds, deadline), FOLLOW_HINT
+        pending, hint = self._check_copies(positions, logs.bounds, deadline), follow_hint(mirror.name)
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
             pending = f"partition {place_text(behind)} has records that are not copied to the target cluster"
-            hint = "run `logctl mirror status` to see the mirror's lag"
+            hint = f"run {Command('mirror status')} to see the mirror's lag"
         deleted = sorted(logs.deleted)
         warnings = [f"topic {one} was deleted on the source cluster; its copy may be incomplete" for one in deleted]
         has_records = not pending
@@ -126,14 +134,16 @@ class CatchUp:
         pending = pending or not_followed(self._source, self._target, mirror.definition, control, deadline)
         if pending and not is_running:
             reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
-            hint = "start the mirror with `logctl mirror run`" + ("" if has_records else f"; {_WITHOUT_SOURCE}")
+            hint = "start the mirror with `logctl mirror run`"
+            hint += "" if has_records else f"; {_without_source_hint(mirror.name)}"
             raise self.refusal(reason, hint)
+        source = self._sessions[0].target
         if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
             pending = f"a transaction is open in partition {place_text(unstable)} on the source cluster"
-            hint = "end the open transaction; `logctl txn producers --open` on the source cluster shows its producer"
+            hint = f"end the open transaction; {Command('txn producers --open', on=source)} shows its producer"
         elif not pending and (groups := groups_in_transactions(self._source, mirror.definition, logs.bounds, deadline)):
             pending = f"an open transaction on the source cluster has pending offsets of {named_groups(groups)}"
-            hint = "end the open transaction; `logctl txn list` on the source cluster shows it"
+            hint = f"end the open transaction; {Command('txn list', on=source)} shows it"
         lag = sum(end - start for start, end in spans.values())
         return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), warnings)
 
@@ -144,24 +154,25 @@ class CatchUp:
         self, control: MirrorControl, positions: Positions, logs: Mapping[TopicPartition, LogBounds], is_running: bool
     ) -> None:
         """A running instance may have passed the positions that were read, so only its own reports count."""
-        stops: list[PartitionStop] = []
+        stops: list[tuple[TopicPartition, PartitionStop]] = []
         for partition, bounds in sorted(logs.items()):
             stop = control.stop_of(partition)
             if stop is None or stop.cause is StopCause.SOURCE_DELETED:
                 stop = source_fault(partition, positions.get(partition), bounds)
                 stop = None if stop and is_running and stop.cause is StopCause.RECORDS_EXPIRED else stop
-            stops += [stop] if stop else []
+            stops += [(partition, stop)] if stop else []
         if stops:
-            reason = f"copying has stopped in {counted(len(stops), 'partition')}: {stops[0].problem}"
-            raise self.refusal(reason, f"{stops[0].advice}; {_WITHOUT_SOURCE}")
+            partition, stop = stops[0]
+            reason = f"copying has stopped in {counted(len(stops), 'partition')}: {stop.problem}"
+            raise self.refusal(reason, f"{stop_advice(control, partition, stop)}; {_without_source_hint(control.name)}")
 
     def _refuse_other_history(self, positions: Positions, deadline: Deadline) -> None:
         if replaced := self._history.replaced(positions, deadline):
             raise self.refusal(
                 f"partition {place_text(min(replaced))} on the source no longer holds the records that the "
                 "mirror read there, for example after a restore from a backup",
-                "start `logctl mirror run`, so that the mirror detects the changed source partition and stops copying "
-                "it; `logctl mirror status` then shows how to resume",
+                "start `logctl mirror run`, so that the mirror detects the changed source partition and stops "
+                f"copying it; {Command('mirror status')} then shows how to resume",
             )
 
     def _refuse_growth(self, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> None:
@@ -210,7 +221,7 @@ class CatchUp:
             label = place_text((target_topic(topic), number))
             if position is not None and position.target_offset:
                 if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
-                    hint = "start `logctl mirror run`; `logctl mirror status` then shows how to resume copying"
+                    hint = f"start `logctl mirror run`; {Command('mirror status')} then shows how to resume copying"
                     raise self.refusal(f"the target cluster has lost records copied to partition {label}", hint)
             elif copy is None:
                 pending = pending or f"partition {label} does not exist on the target cluster"

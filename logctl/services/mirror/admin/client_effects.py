@@ -27,6 +27,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.admin.finding import kept_source, read_mirror
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -204,7 +205,7 @@ def _time_effect(copies: _Copies, source: Cluster | None, deadline: Deadline) ->
             "time-search-early",
             f"other clients' searches by time (offsetsForTimes) land earlier than on the source in "
             f"{_topics_text(names)}{amount}",
-            "start such clients at offsets, or set their group with `logctl group reset --to-datetime`",
+            f"start such clients at offsets, or set their group with {Command('group reset --to-datetime TIME')}",
             topics=topics,
         )
 

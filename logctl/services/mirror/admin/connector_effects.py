@@ -14,11 +14,11 @@ from typing import Any, Final, Literal
 from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.routing import Cluster
 from logctl.client.service_records import customary_format
 from logctl.client.service_topics import recognise_topics
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, DeadlineExceeded, LogctlError, OperationFailed
 from logctl.common.system import shell_words
 from logctl.services.mirror.admin.repeated_records import repeat_consequences
@@ -53,11 +53,8 @@ def connector_consequences(
             stored.catch_up(session.deadline, 1.0)
             connectors, halted = stored_connectors(stored.values)
             if topic in copied and not definition.has_prefix:
-                for entry in (
-                    *carried_consequences(connectors, definition, offset_topics, registry_urls(session)),
-                    *_start_consequences(connectors, halted, is_source_lost=source is None),
-                ):
-                    yield entry._replace(advice=with_commands_for(session.target, entry.advice))
+                yield from carried_consequences(connectors, definition, offset_topics, registry_urls(session))
+                yield from _start_consequences(connectors, halted, is_source_lost=source is None)
                 if source is None and connectors:
                     yield _returning_worker_warning(list(connectors))
                 for name, settings in connectors.items():
@@ -99,9 +96,7 @@ def _start_consequences(
 
 def stale_offsets_warning(name: str, how: Literal["copied", "restored"]) -> Consequence:
     """Return the warning for a source connector whose offsets may be older than its system's state."""
-    commands = ", ".join(
-        f"`{shell_words.join(['logctl', 'connector', verb, name])}`" for verb in ("stop", "reset-offsets", "resume")
-    )
+    commands = ", ".join(str(Command(t"connector {verb} {name}")) for verb in ("stop", "reset-offsets", "resume"))
     effect = (
         f"the {how} offsets may be stale, so the connector can fail, repeat records, or miss the changes that "
         f"were not {how}"
@@ -174,7 +169,7 @@ def left_consequences(
 
 def registry_changes(
     connectors: Mapping[str, ConnectorSettings], urls: Sequence[str]
-) -> Iterator[tuple[str, list[str], str]]:
+) -> Iterator[tuple[str, list[str], Command]]:
     """Yield each connector that names none of the registry's `urls`, with those settings and the correcting command."""
     for name, settings in connectors.items():
         keys = [
@@ -183,8 +178,8 @@ def registry_changes(
             if key.endswith("schema.registry.url") and _listed(value).isdisjoint(url.rstrip("/") for url in urls)
         ]
         if keys:
-            pairs = (f"{key}={','.join(urls) or 'URL'}" for key in keys)
-            yield name, keys, f"`{shell_words.join(['logctl', 'connector', 'set', name, *pairs])}`"
+            pairs = [f"{key}={','.join(urls) or 'URL'}" for key in keys]
+            yield name, keys, Command(t"connector set {name} {pairs}")
 
 
 def carried_consequences(
@@ -212,5 +207,6 @@ def carried_consequences(
             yield _warning("connector-keeps-registry", [name], effect, advice)
         if brokers := [key for key in settings if key.endswith("bootstrap.servers")]:
             effect = f"the copy keeps the brokers' addresses in {join_names(brokers, 10)}"
-            advice = "if these are the source's brokers, change the settings on the target with `logctl connector set`"
+            change = Command(t"connector set {name} NAME=VALUE")
+            advice = f"if these are the source's brokers, change the settings on the target with {change}"
             yield _warning("connector-keeps-brokers", [name], effect, advice)

@@ -9,13 +9,13 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, Severity, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.mirror.admin.partition_progress import read_bounds
 from logctl.services.mirror.admin.service_effects import failovers_in
@@ -45,11 +45,9 @@ def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]
         try:
             stored = stored_topics(read_control(session.cluster, definition.name, session.deadline))
             if source is None:
-                found = _of_lost_source(session, definition, {topic: stored[topic] for topic in copied})
+                yield from _of_lost_source(session, definition, {topic: stored[topic] for topic in copied})
             else:
-                found = _of_source(session, source, definition, {topic: stored[topic] for topic in copied})
-            for entry in found:
-                yield entry._replace(advice=with_commands_for(session.target, entry.advice))
+                yield from _of_source(session, source, definition, {topic: stored[topic] for topic in copied})
         except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
             yield unknown(f"cannot check whether the source has tiered or trimmed the topics: {error.message}")
 
@@ -92,14 +90,14 @@ def _untiered(session: Session, definition: MirrorDefinition, settings: _SourceS
         for topic, values in settings.items()
         if values.get(TOPIC_SWITCH) == "true"
     }
-    by_options: dict[str, list[str]] = {}
+    by_options: dict[tuple[str, ...], list[str]] = {}
     for copy, present in sorted(topic_settings(session.cluster, tiered, session.deadline).items()):
         if not isinstance(present, TopicSettings) or present.values.get(TOPIC_SWITCH) != "true":
             limits = ((option, int(tiered[copy].get(name, "-2")), unit) for name, option, unit in _LOCAL_LIMITS)
-            options = "".join(f" {option} {value}{unit}" for option, value, unit in limits if value > 0)
+            options = tuple(word for option, value, unit in limits if value > 0 for word in (option, f"{value}{unit}"))
             by_options.setdefault(options, []).append(copy)
     if copies := sorted(chain.from_iterable(by_options.values())):
-        commands = (f"`logctl tier enable {' '.join(names)}{options}`" for options, names in by_options.items())
+        commands = (str(Command(t"tier enable {names} {list(options)}")) for options, names in by_options.items())
         message = (
             f"the source tiers {join_names(copies, 10)}, but the target does not, so all records stay on the "
             "target's disks"
@@ -154,16 +152,19 @@ def _trim_consequence(
         f"topic {copy} still has up to {counted(records, 'record')} that the source has deleted {cause}; if the "
         "source topic was filled again, as by recomputing a query, the target has the old and the new records"
     )
-    commands = (f"`logctl topic trim {copy}:{number} --before-offset {span.stop}`" for number, span in spans.items())
+    commands = (
+        str(Command(t"topic trim {copy}:{number} --before-offset {span.stop}")) for number, span in spans.items()
+    )
     advice = f"to delete them, run after the failover and before consumers or queries start: {', '.join(commands)}"
     if kept:
         offsets = ",".join(f"{number}:{span.first}-{span.end}" for number, span in kept.items())
+        reading = Command(t"record consume {copy} --offsets {offsets} --isolation read_committed -o json")
         advice = (
             "the trim also deletes records which `mirror resume` has kept, and which the source never had, so first "
-            f"save the output of `logctl record consume {copy} --offsets {offsets} --isolation read_committed -o json`"
+            f"save the output of {reading}"
             f"; {advice}; if a connector's new snapshot or a recomputed table has filled the topic, the new records "
             "already hold those changes, and loading the saved output would count them twice; in any other topic, "
-            f"give the saved output to `logctl record produce {copy} --json`"
+            f"give the saved output to {Command(t'record produce {copy} --json')}"
         )
         if any(span.records < span.end - span.first for span in kept.values()):
             advice += "; the output also holds copied records, so remove those first"

@@ -20,6 +20,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.client.validation import unvalidated_sentence
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.mirror.admin.account import source_account
 from logctl.services.mirror.admin.account_listing import ListedAccount
@@ -135,7 +136,7 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
             rows[topic.source]["reason"] = problem
             hint = (
                 f"delete topic {topic.target} on the target cluster, or use --prefix; otherwise the mirror copies to "
-                "that topic only after you accept its existing records with `logctl mirror resume`"
+                f"that topic only after you accept its existing records with {Command('mirror resume')}"
             )
             failures[f"topic {topic.source}"] = OperationFailed(problem, hint)
     deadline.renew()

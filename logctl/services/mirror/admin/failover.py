@@ -19,7 +19,7 @@ from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.services.mirror.admin.account import mirror_account
 from logctl.services.mirror.admin.account_report import account_lines, account_warnings, named_items
-from logctl.services.mirror.admin.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
+from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused, follow_hint
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, kept_source, read_mirror
 from logctl.services.mirror.admin.group_handover import handover_plans
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
@@ -118,7 +118,7 @@ class FailOverMirror(NamedTuple):
             catch_up = CatchUp(reading, session, mirror)
             warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control, with_groups=False)]
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
-                raise catch_up.refusal(changed, FOLLOW_HINT)
+                raise catch_up.refusal(changed, follow_hint(name))
             mirror = read_mirror(target, name, deadline)
         if stage is FailoverStage.ACTIVE:
             from logctl.services.mirror.admin.record_schemas import schema_warnings
@@ -129,7 +129,7 @@ class FailOverMirror(NamedTuple):
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
         stopping["left"] = leave_labels(left)
-        stopping["diff"] = account_lines(account, f"`logctl mirror account {name}`")
+        stopping["diff"] = account_lines(account, f"`mirror account {name}`")
         stops = () if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),

@@ -12,6 +12,7 @@ from logctl.admin.listings.wording import join_names
 from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command, advising
 from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, Unreachable, UsageError
 from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -33,7 +34,8 @@ class UndefinedMirror(NotFound):
     def __init__(self, name: str) -> None:
         super().__init__(
             f"mirror {name} has no stored configuration: its first start is under way, or has failed",
-            f"start the mirror with `logctl mirror run`, or remove its state topics with `logctl mirror delete {name}`",
+            "start the mirror with `logctl mirror run`, or remove its state topics with "
+            f"{Command(t'mirror delete {name}')}",
         )
 
 
@@ -112,7 +114,7 @@ def open_source(
     with _source_session(definition, source, session.timeout_s, session.front_end) as opened:
         deadline = session.deadline if connect_s is None else session.deadline.at_most(connect_s)
         try:
-            _check_cluster_id(opened.cluster, definition, source, deadline)
+            _check_cluster_id(opened, definition, source, deadline)
         except OtherSourceCluster as error:
             error.hint = "name the mirror's source cluster with --from; this command cannot work without that cluster"
             raise
@@ -133,7 +135,7 @@ def kept_source(session: Session, definition: MirrorDefinition, source: str | No
         opened.session = opened.enter_context(_source_session(definition, source, deadline.timeout_s, front_end))
         session.services[key] = opened
     kept: Session = session.services[key].session
-    _check_cluster_id(kept.cluster, definition, source, deadline)
+    _check_cluster_id(kept, definition, source, deadline)
     return kept.until(deadline)
 
 
@@ -162,7 +164,8 @@ def _source_session(
 ) -> Iterator[Session]:
     target = mirror_side(definition.source if source is None else source)
     try:
-        found = resolve_connection(target, front_end.ask, timeout_s)
+        with advising(target):
+            found = resolve_connection(target, front_end.ask, timeout_s)
     except UsageError as error:
         if source:
             raise
@@ -172,12 +175,13 @@ def _source_session(
         yield opened
 
 
-def _check_cluster_id(cluster: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline) -> None:
-    cluster_id = cluster.refresh(deadline).cluster_id
+def _check_cluster_id(reading: Session, definition: MirrorDefinition, source: str | None, deadline: Deadline) -> None:
+    with advising(reading.target):
+        cluster_id = reading.cluster.refresh(deadline).cluster_id
     if cluster_id != definition.source_cluster_id:
         raise OtherSourceCluster(
             f"{source or definition.source} is cluster {cluster_id}, but the source of mirror {definition.name} is "
             f"cluster {definition.source_cluster_id}",
             "name the mirror's source cluster with --from; if that cluster no longer exists, use --source-lost",
         )
-    cluster.client.expected_cluster = ExpectedCluster("the mirror's source cluster", cluster_id)
+    reading.cluster.client.expected_cluster = ExpectedCluster("the mirror's source cluster", cluster_id)

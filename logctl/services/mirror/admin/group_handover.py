@@ -16,6 +16,7 @@ from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.groups import serves_groups
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.groups import by_group
 from logctl.services.mirror.admin.held_back import planned_operations
@@ -140,5 +141,5 @@ def share_warnings(entries: Collection[GroupTranslation], settings: Mapping[str,
     if uncommitted := {group for group in groups if settings[group].get("share.isolation.level") != "read_committed"}:
         yield (
             f"share {named_groups(uncommitted)} would also get the mirror's aborted attempts on the target cluster; "
-            "prevent that with `logctl config set --group GROUP share.isolation.level=read_committed`"
+            f"prevent that with {Command('config set --group GROUP share.isolation.level=read_committed')}"
         )

@@ -23,6 +23,7 @@ from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.services.mirror.model.names import control_topic, mirror_names
 
@@ -133,7 +134,7 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
     for side in sorted({status.away for status in running if status.away}):
         hint = f"the mirror continues by itself when the {side} cluster answers"
         if side == "source":
-            hint += "; if the source cluster is lost for good, run `logctl mirror failover --source-lost`"
+            hint += f"; if the source cluster is lost for good, run {Command('mirror failover --source-lost')}"
         sentence = f"an instance of the mirror cannot reach the {side} cluster"
         findings.append(_finding(name, sentence, hint, MirrorCode.CLUSTER_AWAY))
     findings += [*_stop_findings(control), *_setting_findings(control)]
@@ -147,14 +148,13 @@ def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -
     reported_ms = max((status.updated_ms for status in instances), default=None)
     age_ms = None if reported_ms is None else max(0, time_ms - reported_ms)
     since = "" if age_ms is None else f"; the mirror last reported its status {duration_text(age_ms)} ago"
-    hint = f"start the mirror with `logctl mirror run`, or delete the mirror with `logctl mirror delete {name}`"
+    hint = f"start the mirror with `logctl mirror run`, or delete the mirror with {Command(t'mirror delete {name}')}"
     return _finding(name, f"no instance of the mirror is running{since}", hint, MirrorCode.NOT_RUNNING)
 
 
 def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     """A finding for each topic and cause."""
     from logctl.services.mirror.model.control import ACCEPTED_ADVICE, is_accepted
-    from logctl.services.mirror.model.progress import StopCause
 
     stops: dict[tuple[str, str], dict[int, PartitionStop]] = {}
     for (topic, number), status in sorted(control.partitions.items()):
@@ -164,7 +164,7 @@ def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
         first = next(iter(by_number.values()))
         where = f"{topic} ({'partition' if len(by_number) == 1 else 'partitions'} {join_names(by_number)})"
         accepted = all(is_accepted(control, (topic, number), stop) for number, stop in by_number.items())
-        can_resume = not accepted and (first.resumed is not None or first.cause is StopCause.SOURCE_RECREATED)
+        can_resume = not accepted and first.awaits_resume
         sentence = f"copying has stopped in topic {where}: {first.problem}"
         finding = _finding(control.name, sentence, ACCEPTED_ADVICE if accepted else first.advice, MirrorCode.STOPPED)
         yield finding._replace(partitions=len(by_number), topic=topic if can_resume else "")
@@ -182,8 +182,8 @@ def _left_behind_findings(control: MirrorControl) -> Iterator[HealthFinding]:
         return
     sentence = f"the mirror does not copy the selected {named_items(items, 5)}, so the target lacks records or offsets"
     hint = (
-        f"`logctl mirror account {control.name}` shows how to copy each item; to do without an item, add --exclude or "
-        "--exclude-group to `logctl mirror run`"
+        f"{Command(t'mirror account {control.name}')} shows how to copy each item; to do without an item, add "
+        "--exclude or --exclude-group to `logctl mirror run`"
     )
     finding = _finding(control.name, sentence, hint, MirrorCode.LEFT_BEHIND)
     is_harmless = all(item.reason is AccountReason.RESERVED_NAME for item in items)
@@ -200,7 +200,7 @@ def _deletion_findings(control: MirrorControl) -> Iterator[HealthFinding]:
         return
     groups = [item for item in account.undecided() if item.deleted_records]
     sentence = deletion_sentence(topics) + (f"; not yet read by {named_items(groups, 5)}" if groups else "")
-    hint = "a failover loses these records; to copy a topic again, delete its copy, and run `logctl mirror resume`"
+    hint = f"a failover loses these records; to copy a topic again, delete its copy, and run {Command('mirror resume')}"
     finding = _finding(control.name, sentence, hint, MirrorCode.DELETED)
     is_intended = not groups and all(item.is_by_retention for item in topics)
     yield finding._replace(severity=FindingSeverity.INFO) if is_intended else finding

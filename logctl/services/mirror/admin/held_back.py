@@ -18,6 +18,7 @@ from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.service_records import customary_format
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied
 from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.admin.finding import FoundMirror
@@ -111,21 +112,20 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
     if denied := denied_writes(failover_acls(control)):
         warnings.append(
             "the target cluster gets these ACLs of the source cluster, which keep producers from writing: "
-            f"{_named(denied)}; "
-            "if an ACL only served to stop writes to the source, remove it on the target with `logctl acl revoke` "
-            "after the failover"
+            f"{_named(denied)}; if an ACL only served to stop writes to the source, remove it on the target with "
+            f"{Command('acl revoke')} after the failover"
         )
     if left_out := sorted(filter(is_transactional, narrowed_acls(control))):
         warnings.append(
             f"these ACLs are left out, because they may cover the target's own transactional ids: {_named(left_out)}; "
-            "before transactional producers start, grant their ids with `logctl acl grant` on the target"
+            f"before transactional producers start, grant their ids with {Command('acl grant')} on the target"
         )
     if narrowed := {acl: topic for acl, topic in narrowed_acls(control).items() if not is_transactional(acl)}:
         patterns = [f"{rule_of(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
         warnings.append(
-            "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on the "
-            f"target: {join_names(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
-            "`logctl acl grant` on the target"
+            "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on "
+            f"the target: {join_names(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
+            f"{Command('acl grant')} on the target"
         )
     if opened := _opened_topics(target, mirror, deadline):
         warnings.append(
@@ -135,14 +135,14 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
     if doubtful := possible_substitutes(control):
         warnings.append(
             f"these ACLs stay, although an earlier release may have derived them from wider ACLs: {_named(doubtful)}; "
-            "after the failover, remove those that the source lacks with `logctl acl revoke` on the target"
+            f"after the failover, remove those that the source lacks with {Command('acl revoke')} on the target"
         )
     if source is not None and definition.reverses is not None:
         topics = plan_topics(source, target, definition, deadline, control)
         if surplus := surplus_acls(source, target, topics, control, deadline):
             warnings.append(
-                f"the target cluster's ACLs grant rights that the source cluster's do not: {_named(surplus)}; "
-                "if a right was revoked since the last failover, remove it on the target with `logctl acl revoke`"
+                f"the target cluster's ACLs grant rights that the source cluster's do not: {_named(surplus)}; if a "
+                f"right was revoked since the last failover, remove it on the target with {Command('acl revoke')}"
             )
     return warnings
 

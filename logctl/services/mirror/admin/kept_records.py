@@ -8,12 +8,12 @@ from contextlib import suppress
 from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.plugins import group_prefixes
 from logctl.admin.records.sample import Span, glance
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.admin.finding import read_mirror
 from logctl.services.mirror.admin.partition_progress import read_bounds
@@ -88,10 +88,10 @@ def _passing_groups(
             passed.setdefault((entry.group, topic), {})[number] = unread
         if is_failover and entry.translation and (again := range(entry.translation.offset, entry.own_commit or 0)):
             repeated.setdefault((entry.group, topic), {})[number] = again
-    yield from (_repeated_warning(session, group, topic, ranges) for (group, topic), ranges in repeated.items())
+    yield from (_repeated_warning(group, topic, ranges) for (group, topic), ranges in repeated.items())
     for (group, topic), spans in _with_records(session, passed):
         consequence = _passed_warning(group, topic, spans, "moves" if is_failover else "may move")
-        advice = with_commands_for(session.target, consequence.advice)
+        advice = consequence.advice
         if not is_failover:  # a group that is behind at the failover reads the records itself
             advice = f"replay nothing unless the failover's preview names this group too; then, {advice}"
         yield consequence._replace(advice=advice)
@@ -122,7 +122,7 @@ def _read_to(entry: GroupTranslation, own: GroupRecord | None, earlier: GroupRec
     return (earlier.source_offset or 0) if earlier else 0
 
 
-def _repeated_warning(session: Session, group: str, topic: str, spans: Mapping[int, range]) -> Consequence:
+def _repeated_warning(group: str, topic: str, spans: Mapping[int, range]) -> Consequence:
     records = sum(map(len, spans.values()))
     places = (f"offsets {span.start} to {span.stop - 1} of {topic}:{number}" for number, span in spans.items())
     message = (
@@ -130,10 +130,10 @@ def _repeated_warning(session: Session, group: str, topic: str, spans: Mapping[i
         f"the offset of the first failover: {join_names(places, 10)}"
     )
     resets = (
-        f"`logctl group reset {group} --topic {topic}:{number} --to-offset {span.stop}`"
+        str(Command(t"group reset {group} --topic {topic}:{number} --to-offset {span.stop}"))
         for number, span in spans.items()
     )
-    advice = with_commands_for(session.target, f"to skip the records, run {join_names(resets, 10)} after the failover")
+    advice = f"to skip the records, run {join_names(resets, 10)} after the failover"
     return warning("kept-records-repeated", message, advice, group=group, topic=topic, records=records)
 
 
@@ -145,18 +145,16 @@ def _passed_warning(group: str, topic: str, spans: Mapping[int, UnmatchedRecords
         f"the mirror {verb} group {group} past up to {counted(records, 'kept record')} that only the target has, and "
         f"that the group is not known to have read: {join_names(places, 10)}"
     )
-    advice = (
-        f"to replay the records, give the group's application the output of "
-        f"`logctl record consume {topic} --offsets {offsets} --isolation read_committed -o json`"
-    )
+    reading = Command(t"record consume {topic} --offsets {offsets} --isolation read_committed -o json")
+    advice = f"to replay the records, give the group's application the output of {reading}"
     if prefix := next(filter(group.startswith, group_prefixes()), None):
         advice = (
             "a SQL query cannot replay single records: a table counts them only after a restart from the earliest "
-            "offset; the results that a stream has written for them on the target are kept "
-            "records of its result topic, so save those before any trim of that topic; records that have no result "
-            "yet get one only if you empty that topic and restart the query from the earliest offset, so first read "
-            f"what `logctl sql query restart {group.removeprefix(prefix)} --from earliest --dry-run` says "
-            "after the failover"
+            "offset; the results that a stream has written for them on the target are kept records of its result "
+            "topic, so save those before any trim of that topic; records that have no result yet get one only if you "
+            "empty that topic and restart the query from the earliest offset, so first read what "
+            f"{Command(t'sql query restart {group.removeprefix(prefix)} --from earliest --dry-run')} says after the "
+            "failover"
         )
     elif any(span.records < span.end - span.first for span in spans.values()):
         advice += "; these offsets also hold copied records, which the group may have read"

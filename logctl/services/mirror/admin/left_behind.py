@@ -13,6 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import now_ms
 from logctl.client.names import or_near
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import matches
 from logctl.common.system import shell_words
@@ -114,15 +115,13 @@ def refuse_undecided(
     if not undecided:
         return
     options = ["--source-lost"] if is_source_lost else [] if source is None else ["--from", source]
-    words = ["logctl", "mirror", "failover", definition.name, "--to", _target_name(session), *options]
-    leave = shell_words.join(
-        [*words, *_leave_options({*left, *(item.key for item in account.leaving(left).to_leave())})]
-    )
+    options += _leave_options({*left, *(item.key for item in account.leaving(left).to_leave())})
+    leave = Command(t"mirror failover {definition.name} {options}")
     remedies = [] if is_source_lost else _copy_remedies(session, definition, undecided)
     raise FailoverRefused(
         f"cannot fail over mirror {definition.name}: the records or offsets of {named_items(undecided)} would stay on "
         "the source cluster",
-        "; ".join([*remedies, f"to leave them behind, run `{leave}`"]),
+        "; ".join([*remedies, f"to leave them behind, run {leave}"]),
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.partitions.partitions import place_text
@@ -13,10 +13,11 @@ from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.local.services import all_services, service_folder
 from logctl.services.mirror.admin.finding import FoundMirror
-from logctl.services.mirror.model.control import MirrorControl, read_control
+from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import first_positions, is_reversal, opposite_mirrors
 from logctl.services.mirror.model.instance_status import InstanceStatus
@@ -25,6 +26,15 @@ from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, S
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.service_selection import stored_names, withheld_topics
 from logctl.services.mirror.model.topic_records import stored_topics
+
+_START_ADVICE: Final = "first start the mirror with `logctl mirror run`"
+_FOUND_BY_OFFSETS: Final = (
+    StopCause.RECORDS_EXPIRED,
+    StopCause.SOURCE_TRUNCATED,
+    StopCause.TARGET_RECREATED,
+    StopCause.TARGET_TRUNCATED,
+)
+"""These stops are also found while no instance runs. They can be accepted once an instance has reported them."""
 
 Positions = Mapping[TopicPartition, CopyPosition]
 
@@ -165,12 +175,17 @@ def read_lost_copies(
             problem = f"the target cluster has lost records that were copied to {place_text((name, number))}"
         else:
             continue
-        stops[topic, number] = PartitionStop(cause, problem, _resume_advice(topic))
+        stops[topic, number] = PartitionStop(cause, problem, _START_ADVICE)
     return stops
 
 
-def _resume_advice(topic: str) -> str:
-    return f"start the mirror with `logctl mirror run`, and then continue copying with `logctl mirror resume {topic}`"
+def stop_advice(control: MirrorControl, partition: TopicPartition, stop: PartitionStop) -> str:
+    """Return the advice that the mirror has stored with a stop, and the whole command if the stop can be accepted."""
+    if is_accepted(control, partition, stop):
+        return ACCEPTED_ADVICE
+    if stop.awaits_resume or stop.cause in _FOUND_BY_OFFSETS:
+        return f"{stop.advice}; to resume, run {Command(t'mirror resume {partition[0]} --mirror {control.name}')}"
+    return stop.advice
 
 
 def source_fault(partition: TopicPartition, position: CopyPosition | None, bounds: LogBounds) -> PartitionStop | None:
@@ -194,4 +209,4 @@ def source_fault(partition: TopicPartition, position: CopyPosition | None, bound
         )
     else:
         return None
-    return PartitionStop(cause, problem, _resume_advice(partition[0]))
+    return PartitionStop(cause, problem, _START_ADVICE)

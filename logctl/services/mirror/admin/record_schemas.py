@@ -23,6 +23,7 @@ from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_optio
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError
 from logctl.common.system import shell_words
 from logctl.schemas.codecs.id_headers import id_header
@@ -105,8 +106,8 @@ class UnresolvedIds(NamedTuple):
         if self.missing:
             subjects = sorted(set(self.missing.values()))
             sentences.append(
-                f"the target's registry lacks {_ids_text(self.missing)}; run `logctl schema export DIR "
-                f"{shell_words.join(subjects)}` on the source, then `logctl schema import DIR` on the target"
+                f"the target's registry lacks {_ids_text(self.missing)}; run `schema export DIR "
+                f"{shell_words.join(subjects)}` on the source, then `schema import DIR` on the target"
             )
         return sentences
 
@@ -279,7 +280,7 @@ def _without_source(session: Session, topics: Collection[str]) -> list[str]:
             f"{_newest_records({use.topic for use in lacking})} may not be decodable on the target: they start like "
             "data with a schema id, as other binary data can, and the target's registry lacks "
             f"{_ids_text({use.id for use in lacking})}; if the source's registry or a backup of it can be read, copy "
-            "the schemas with `logctl schema export` and `logctl schema import`"
+            f"the schemas with `schema export` and {Command('schema import')}"
         )
     return warnings + reservation_warnings(versions)
 
@@ -289,9 +290,10 @@ def _uncompared(session: Session, topics: Collection[str]) -> list[str]:
     uses, warnings = _sample(session, topics, None)
     if affected := {use.topic for use, examples in uses.items() if use.id and examples is None}:
         warnings.append(
-            f"{_newest_records(affected)} start like data with a schema id, and the mirror has not copied the schemas, "
-            "so the target's registry may lack these ids or have other schemas for them; if the source's registry or "
-            "a backup of it can be read, copy the schemas with `logctl schema export` and `logctl schema import`"
+            f"{_newest_records(affected)} start like data with a schema id, and the mirror has not copied the "
+            "schemas, so the target's registry may lack these ids or have other schemas for them; if the source's "
+            f"registry or a backup of it can be read, copy the schemas with `schema export` and "
+            f"{Command('schema import')}"
         )
     return warnings
 

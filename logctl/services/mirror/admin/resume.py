@@ -19,6 +19,7 @@ from logctl.admin.partitions.partitions import parse_places, place_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror
 from logctl.services.mirror.admin.partition_progress import running_statuses
@@ -217,7 +218,7 @@ def _cost_of_keeping(
 def _named_partitions(
     name: str, topic: str, numbers: tuple[int, ...] | None, known: set[TopicPartition]
 ) -> list[TopicPartition]:
-    hint = "`logctl mirror status --partitions` lists the mirrored partitions by their names on the source cluster"
+    hint = f"{Command('mirror status --partitions')} lists the mirrored partitions by their names on the source cluster"
     partitions = sorted(partition for partition in known if partition[0] == topic)
     if not partitions:
         message = or_near(f"mirror {name} does not copy topic {topic}", [topic], {other for other, _ in known})
@@ -296,7 +297,9 @@ def accept_stops(session: Session, arguments: ResumeArguments, dry: bool) -> Out
             outcomes[resource] = OperationFailed(message, stop.advice)
         elif is_running:
             message = f"partition {label} is resumed, but the mirror has not continued copying {deadline.limit}"
-            outcomes[resource] = DeadlineExceeded(message, "check the mirror's progress with `logctl mirror status`")
+            outcomes[resource] = DeadlineExceeded(
+                message, f"check the mirror's progress with {Command('mirror status')}"
+            )
         else:
             outcomes.sentences[resource] = f"resumed {label}; copying continues with the next `logctl mirror run`"
     return outcomes

@@ -17,6 +17,7 @@ from logctl.client.admin.configs import HELD_RETENTION, topic_settings
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import now_ms
 from logctl.client.positions import Range, TopicPartition, ranges
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.admin.finding import kept_source, read_mirror
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
@@ -163,7 +164,7 @@ def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *
         f"with the held-back {RETENTION_MS}, the target deletes up to {counted(records, 'expired record')}"
         f"{' that the source still has' * is_compared}, in {named}; {unread.text}"
     )
-    advice = f"to keep them, first run `logctl config set --topic TOPIC {RETENTION_MS}=-1` on the target"
+    advice = f"to keep them, first run {Command(t'config set --topic TOPIC {RETENTION_MS}=-1')} on the target"
     severity = Severity.NOTE if is_compared and not (unread.by_group or unread.doubt) else Severity.WARNING
     fields = {"topics": by_topic, "records": records, **unread.fields}
     return Consequence("copies-expire", severity, message, fields, advice)
@@ -179,7 +180,7 @@ def deleted_mirror_consequences(plan: Plan, session: Session) -> Iterator[Conseq
                 f"the copies may keep an unlimited {RETENTION_MS} and the mirror's timestamp settings, and lack ACLs: "
                 f"what the mirror holds back cannot be read ({error.message})"
             )
-            yield warning("held-back-unknown", message, "check the copies with `logctl config list --topic TOPIC`")
+            yield warning("held-back-unknown", message, f"check the copies with {Command('config list --topic TOPIC')}")
 
 
 def _left_held_back(plan: Plan, session: Session, arguments: Mapping[str, Any]) -> Iterator[Consequence]:

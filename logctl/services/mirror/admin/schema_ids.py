@@ -38,7 +38,7 @@ NO_IMPORT_ADVICE: Final = (
     "on which no registry has run yet, also copy the topic of the "
     "source's registry by its exact name (--topic _schemas), and start the target's registry on that copy after the "
     "failover; Karapace takes new schemas only if the copy ends with a record, so first run "
-    """`echo '{}' | logctl record produce _schemas --key '{"keytype":"NOOP","magic":0}'` on the target"""
+    """`record produce _schemas --key '{"keytype":"NOOP","magic":0}'` on the target, with the input {}"""
 )
 
 IdsByContext = Mapping[str, Collection[int]]

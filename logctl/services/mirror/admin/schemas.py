@@ -54,7 +54,7 @@ _PROBE_S: Final = 5.0
 _SETTINGS_S: Final = 3.0
 """The time that one comparison spends on the settings of unchanged subjects, which cannot be read in bulk."""
 _UNRELATED: Final = (
-    "the subject's topic is not mirrored; `logctl mirror verify` finds copied records that use the subject, and "
+    "the subject's topic is not mirrored; `mirror verify` finds copied records that use the subject, and "
     "--exclude-subject ends this warning"
 )
 _CONFLICT_ADVICE: Final = (

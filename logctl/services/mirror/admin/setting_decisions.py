@@ -14,6 +14,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.deadline import Backoff
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import running_statuses
@@ -70,7 +71,8 @@ class SettingChoice(NamedTuple):
                 f"decision",
                 f"name one of these settings: {join_names(sorted(known), 10)}"
                 if known
-                else "`logctl mirror status` shows such settings; `logctl config set` on the target makes one your own",
+                else f"{Command('mirror status')} shows such settings; {Command('config set')} on the target makes one "
+                "your own",
             )
         title = f"decide on {counted(len(decisions), 'setting')} of mirror {mirror.name}"
         if not decisions:
@@ -118,7 +120,7 @@ def decide_settings(session: Session, arguments: DecideArguments, dry: bool) -> 
     for decision in decisions:
         topic, difference = decision["topic"], SettingDifference(decision["copy"], decision["source"])
         if topic not in stored or (target_id := stored[topic].target_id) is None:
-            raise StalePlan(f"mirror {name} no longer copies topic {topic}", "repeat `logctl mirror resume`")
+            raise StalePlan(f"mirror {name} no longer copies topic {topic}", f"repeat {Command('mirror resume')}")
         entries.append(decision_entry(topic, target_id, decision["name"], difference, decision["keeps"]))
     ControlWriter(cluster, name).write(entries, deadline)
     while True:
@@ -131,7 +133,10 @@ def decide_settings(session: Session, arguments: DecideArguments, dry: bool) -> 
     outcomes = ExplainedOutcomes(_resource(name, decision["topic"], decision["name"]) for decision in decisions)
     for decision in decisions:
         resource, topic = _resource(name, decision["topic"], decision["name"]), decision["target_topic"]
-        setting, hint = f"{decision['name']}={decision['source']}", "`logctl mirror status` shows the mirror's problems"
+        setting, hint = (
+            f"{decision['name']}={decision['source']}",
+            f"{Command('mirror status')} shows the mirror's problems",
+        )
         if decision["keeps"]:
             outcomes.sentences[resource] = f"topic {topic} keeps {decision['name']}={decision['copy']}"
         elif _is_applied(decision, stored, present.get(topic)):

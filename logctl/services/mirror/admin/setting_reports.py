@@ -7,6 +7,7 @@ from typing import Final
 
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference, missing_delete_warnings
 from logctl.services.mirror.model.selection import is_selected
@@ -43,9 +44,9 @@ def waiting_changes(control: MirrorControl) -> list[tuple[list[str], str]]:
 
 
 def decision_hint(mirror: str, topics: list[str]) -> str:
-    command = f"logctl mirror resume {topics[0] if len(topics) == 1 else 'TOPIC...'} --mirror {mirror}"
+    command = Command(t"mirror resume {topics[0] if len(topics) == 1 else 'TOPIC...'} --mirror {mirror} --keep SETTING")
     return (
-        f"keep the target's value with `{command} --keep SETTING`, or accept the source's value without --keep; if "
+        f"keep the target's value with {command}, or accept the source's value without --keep; if "
         "the source was changed by mistake, restore its value"
     )
 
@@ -71,7 +72,8 @@ def own_setting_lines(control: MirrorControl, topics: Collection[str]) -> list[s
     if rest := sum(len(names) for _, names in alike[_TOPICS_SHOWN:]):
         lines.append(f"the copies of another {counted(rest, 'topic')} keep an operator's settings: -o json shows them")
     if lines:
-        lines.append("  hint: `logctl mirror resume TOPIC --follow SETTING` lets a setting follow the source again")
+        follow = Command(t"mirror resume TOPIC --follow SETTING --mirror {control.name}")
+        lines.append(f"  hint: {follow} lets a setting follow the source again")
     if accepted := [topic for topic, settings in memories.items() if settings.accepted]:
         lines.append(f"the accepted settings of {_named(accepted)} are applied when the mirror next checks the source")
     return lines + _retention_lines(control, memories)
@@ -92,7 +94,7 @@ def _retention_lines(control: MirrorControl, memories: Mapping[str, CopySettings
 def unfollowed_settings(settings: CopySettings) -> dict[str, str]:
     """Return why each of the operator's settings and waiting changes does not follow the source."""
     return {name: f"the copy keeps the operator's value {own.copy}" for name, own in settings.own.items()} | {
-        name: f"the value {change.source} would delete copied records, and waits for `logctl mirror resume`"
+        name: f"the value {change.source} would delete copied records, and waits for `mirror resume`"
         for name, change in settings.waiting.items()
     }
 

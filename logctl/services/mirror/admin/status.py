@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from itertools import groupby
 from typing import Final, cast
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.committed import key
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
@@ -18,6 +15,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.durations import record_age_ms
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import matches, report_listed
@@ -43,12 +41,13 @@ from logctl.services.mirror.admin.partition_progress import (
     read_source_logs,
     running_statuses,
     source_fault,
+    stop_advice,
     with_purges,
 )
 from logctl.services.mirror.admin.setting_reports import copy_settings, own_setting_lines, waiting_lines
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
 from logctl.services.mirror.model.account import AccountClass, AccountKind, AccountReason, SourceAccount
-from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
+from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.copy_settings import CopySettings
 from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus
@@ -143,8 +142,6 @@ class _MirrorFigures:
         stop = reported.stop or (None if partition[0] in self.deleted_topics else self.lost.get(partition))
         if stop is None and bounds is not None and not self.running:
             stop = source_fault(partition, position, bounds)
-        if stop is not None and is_accepted(self.mirror.control, partition, stop):
-            stop = stop._replace(advice=ACCEPTED_ADVICE)
         if self.state == "failed-over":
             stop = None
         settings = self._settings.get(partition[0], CopySettings())
@@ -168,7 +165,7 @@ class _MirrorFigures:
             "skipped": 0 if position is None else position.skipped,
             "cause": None if stop is None else stop.cause.value,
             "problem": None if stop is None else stop.problem,
-            "advice": None if stop is None else stop.advice,
+            "advice": None if stop is None else stop_advice(self.mirror.control, partition, stop),
             "own_settings": {name: difference.copy for name, difference in settings.own.items()},
             "waiting_settings": {name: difference.source for name, difference in settings.waiting.items()},
         }
@@ -258,7 +255,7 @@ def mirror_problems(control: MirrorControl, *, with_groups: bool = True) -> list
     """The mirror's problems as sentences. A caller that has just read the groups leaves out the reports on them."""
     stage, running = failover_stage(control), running_statuses(control)
     if stage is not FailoverStage.ACTIVE:
-        incomplete = f"the failover is incomplete: repeat `logctl mirror failover {control.name}`"
+        incomplete = f"the failover is incomplete: repeat {Command(t'mirror failover {control.name}')}"
         return [] if stage is FailoverStage.COMPLETE else [incomplete]
     problems = [f"the {status.away} cluster does not answer" for status in running if status.away]
     reports = [report for report in _reported_problems(control) if with_groups or report.area != "groups"]
@@ -323,7 +320,9 @@ def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
         "left_behind": len(account.undecided()) + account.omitted_missing if is_known else None,
         "access_left_behind": _access_left_behind(account) if is_known else None,
         "undecided": [item.label for item in account.to_leave()],
-        "account": "\n".join([*account.pattern_warnings, *account_lines(account, f"`logctl mirror account {name}`")]),
+        "account": "\n".join(
+            [*account.pattern_warnings, *account_lines(account, str(Command(t"mirror account {name}")))]
+        ),
     }
 
 
@@ -370,13 +369,10 @@ def mirror_status(
         topics.update(topic for topic, _ in figures.partitions())
         has_failed |= bool(_reported_problems(figures.mirror.control))
         errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
-        items += [
-            {**row, "advice": row["advice"] and with_resume_flags(row["advice"], each, session.target)}
-            for row in (rows if by_partition else _by_topic(rows))
-        ]
+        items += rows if by_partition else _by_topic(rows)
         accounts.append(account_document(account, each))
         for line in _notes(figures, rows, account, patterns):
-            session.front_end.note(with_resume_flags(line, each, session.target))
+            session.front_end.note(line)
     if not errors:
         report_listed(patterns, topics, "mirrored topic", session.front_end.warn if items else lambda sentence: None)
     if patterns and not items and not errors:
@@ -387,16 +383,6 @@ def mirror_status(
     empty = "no topic is mirrored" if names else no_mirror
     has_failed |= any(item["stopped"] for item in items)
     return view._replace(outcome="failed" if has_failed else "ok", empty=empty)
-
-
-def with_resume_flags(text: str, mirror: str, target: ClusterTarget) -> str:
-    """Return the text with the mirror's name and the target's flags in each `logctl mirror resume` command."""
-
-    def completed(found: re.Match[str]) -> str:
-        command = found[0] if " --mirror " in found[0] else f"{found[0]} --mirror {mirror}"
-        return command_for(target, command)
-
-    return re.sub(r"(?<=`)logctl mirror resume [^`]+(?=`)", completed, text)
 
 
 def _notes(
@@ -429,7 +415,7 @@ def _notes(
     if len(stopped) > _MAX_NOTED_STOPS:
         topics = counted(len(stopped), "topic")
         notes.append(f"mirror {name} has stopped copying partitions of {topics}: -o wide shows each problem")
-    return [*notes, *account_lines(account, f"`logctl mirror account {name}`")]
+    return [*notes, *account_lines(account, str(Command(t"mirror account {name}")))]
 
 
 def reported_losses(session: Session, mirror: FoundMirror, account: SourceAccount) -> list[str]:

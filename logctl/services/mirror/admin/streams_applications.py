@@ -18,6 +18,7 @@ from logctl.admin.listings.wording import join_names
 from logctl.client.admin.group_states import group_states
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.services.mirror.admin.finding import kept_source, read_mirror
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_records import group_records
@@ -70,7 +71,7 @@ def _of_moved(names: list[str], definition: MirrorDefinition, *, is_source_lost:
             "streams-prefixed-topics",
             f"{subject}: the copies of internal topics begin with {definition.target_topic('')!r}, so an application "
             "does not find them, and continues with empty state",
-            "mirror the applications without --prefix, or rebuild their state with `logctl stream reset`",
+            f"mirror the applications without --prefix, or rebuild their state with {Command('stream reset')}",
             applications=names,
         )
     if is_source_lost:
@@ -78,7 +79,7 @@ def _of_moved(names: list[str], definition: MirrorDefinition, *, is_source_lost:
             "streams-inconsistent-state",
             f"{subject}: input offsets, repartition records and changelogs were copied up to different points, so "
             "results can miss or repeat input records, also with exactly_once_v2",
-            "for exact results, process the input again after `logctl stream reset`",
+            f"for exact results, process the input again after {Command('stream reset')}",
             applications=names,
         )
 

@@ -8,10 +8,10 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.listing import View
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, UsageError
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror
 from logctl.services.mirror.admin.listing import TRANSLATED_OFFSETS, TranslatedOffset
@@ -48,8 +48,8 @@ def _earlier_advice(session: Session, mirror: FoundMirror, partition: TopicParti
             translator.refresh(session.deadline)
             found, position = translator.translate(partition, offset), translator.position(partition)
             if found and position and found.accuracy is Accuracy.EXACT and offset < position.source_offset:
-                command = f"logctl mirror translate {partition[0]}:{partition[1]}={offset} --mirror {name}"
-                return f"; mirror {name} has copied that record: run `{command_for(session.target, command)}`"
+                command = Command(t"mirror translate {partition[0]}:{partition[1]}={offset} --mirror {name}")
+                return f"; mirror {name} has copied that record: run {command}"
     return ""
 
 

@@ -137,11 +137,11 @@ def records_left_out(partition: TopicPartition, first: CopyPosition) -> Partitio
         StopCause.RECORDS_LEFT_OUT,
         f"on the source cluster, partition {number} of {topic} has up to {records:,} record{'s' * (records > 1)} "
         f"within offsets {start} to {end - 1} that the target lacks (an earlier mirror continued despite this "
-        "difference after `logctl mirror resume`); this mirror would leave them out, "
+        "difference after `mirror resume`); this mirror would leave them out, "
         f"because it starts at source offset {first.source_offset}",
         f"for a complete copy, stop the mirror and delete topic {topic} on the target cluster, with any records that "
         f"only the target has, then start the mirror, and resume the topic if it stops as target_recreated; or run "
-        f"`logctl mirror resume {topic}` to continue without the missing records within source offsets "
+        f"`mirror resume {topic}` to continue without the missing records within source offsets "
         f"{start} to {end - 1}",
         first._replace(skipped=records),
     )

@@ -183,10 +183,7 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
     if not is_copied:
         translations = [one for one in translations if _is_reached(one)]
     exclude = "or leave the group out with `logctl mirror run --exclude-group`"
-    delete = (
-        "to continue from the source cluster's offsets, delete the group on the target cluster with "
-        "`logctl group delete`"
-    )
+    delete = "to continue from the source cluster's offsets, delete the group on the target cluster with `group delete`"
     reasons = {
         (GroupVerdict.FOREIGN_OFFSET, False): (
             "the committed offsets on the target cluster were written by a client other than this mirror",
@@ -198,8 +195,8 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
         ),
         (GroupVerdict.NOT_TRANSLATED, False): (
             "the committed offsets on the source cluster cannot be translated to target offsets",
-            "for a group that `logctl mirror groups` shows as not_translated: "
-            "if copying of a partition has stopped, fix the cause that `logctl mirror status` shows; "
+            "for a group that `mirror groups` shows as not_translated: "
+            "if copying of a partition has stopped, fix the cause that `mirror status` shows; "
             "if the group still reads records that a deleted mirror copied, "
             "let it consume past them on the source cluster; "
             "as a last resort, delete the group's untranslatable offsets on the source cluster",

@@ -22,7 +22,7 @@ class NothingSelected(OperationFailed):
     """A single pass has no topic to copy."""
 
     def __init__(self, mirror: str) -> None:
-        hint = "check --topic and --exclude; `logctl topic list` on the source cluster lists its topics"
+        hint = "check --topic and --exclude; `topic list` on the source cluster lists its topics"
         super().__init__(f"mirror {mirror} copied nothing: no topic of the source cluster is selected", hint)
 
 

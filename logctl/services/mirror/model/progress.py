@@ -88,7 +88,7 @@ class StopCause(Enum):
 
 
 class PartitionStop(NamedTuple):
-    """`problem` says what happened, and `advice` how to go on.
+    """`problem` says what happened, and `advice` how to go on. Both are stored, so they only name commands.
 
     `resumed` is the position from which copying continues if the operator accepts the loss with `mirror resume`. It is
     None if only removing the cause helps.
@@ -98,6 +98,10 @@ class PartitionStop(NamedTuple):
     problem: str
     advice: str
     resumed: CopyPosition | None = None
+
+    @property
+    def awaits_resume(self) -> bool:
+        return self.resumed is not None or self.cause is StopCause.SOURCE_RECREATED
 
     def is_covered_by(self, accepted: PartitionStop | None) -> bool:
         """Return whether `accepted` is this stop. More foreign records behind the same position make no new stop,

@@ -31,7 +31,7 @@ class UnreadableMirrorState(OperationFailed):
         super().__init__(
             f"cannot read the mirror's state in topic {topic}: {problem}",
             "if a newer logctl wrote the mirror's state, use that version; otherwise remove the state with "
-            "`logctl mirror delete` and start a new mirror into empty target topics",
+            "`mirror delete` and start a new mirror into empty target topics",
         )
 
 
@@ -77,7 +77,7 @@ class NewestValues:
                 raise self._unfinished(deadline, patience is not None)
 
     def _unfinished(self, deadline: Deadline, is_held_back: bool) -> DeadlineExceeded:
-        hint = f"a transaction is open in topic {self.topic}; find it with `logctl txn list`" if is_held_back else ""
+        hint = f"a transaction is open in topic {self.topic}; find it with `txn list`" if is_held_back else ""
         return DeadlineExceeded(f"the mirror's state topic {self.topic} was not read to its end {deadline.limit}", hint)
 
     def _absorb(self, answer: PartitionData) -> None:

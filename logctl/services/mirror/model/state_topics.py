@@ -12,6 +12,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import RecordsLost, UnsuitableTopic
+from logctl.common.advice import Command
 from logctl.services.mirror.model import names
 from logctl.services.mirror.model.control import ControlWriter, MirrorControl, read_control
 from logctl.services.mirror.model.control_json import decode, encode, reading
@@ -26,8 +27,8 @@ class MirrorStateLost(RecordsLost):
     def __init__(self, name: str, topic: str) -> None:
         super().__init__(
             f"mirror {name} has lost its state in topic {topic}: the topic was deleted",
-            f"the mirror cannot continue; remove the rest of its state with `logctl mirror delete {name}`, and start "
-            "a new mirror into empty target topics",
+            f"the mirror cannot continue; remove the rest of its state with {Command(t'mirror delete {name}')}, and "
+            "start a new mirror into empty target topics",
         )
 
 

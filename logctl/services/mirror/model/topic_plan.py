@@ -138,7 +138,7 @@ class TopicsPlan:
         return [
             f"the copies of tiered topics are not tiered, so all their records go to the target's disks: "
             f"{', '.join(copies)}; create them there as tiered topics beforehand, or run "
-            f"`logctl tier enable {copies[0] if len(copies) == 1 else 'TOPIC...'}` on the target cluster"
+            f"`tier enable {copies[0] if len(copies) == 1 else 'TOPIC...'}` on the target cluster"
         ]
 
     def stop(self, topic: str, stop: PartitionStop) -> None:

@@ -54,9 +54,7 @@ from logctl.wire.primitives import ZERO_UUID
 _HAS_OTHER_RECORDS: Final = (
     "the setting is left unchanged, because the target topic has records that the mirror did not write"
 )
-_AWAITS_RESUME: Final = (
-    "the source topic was deleted and created again; its settings are copied after `logctl mirror resume`"
-)
+_AWAITS_RESUME: Final = "the source topic was deleted and created again; its settings are copied after `mirror resume`"
 _SET_BY_OPERATOR: Final = "the mirror does not replace a value that an operator has set"
 _REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST")
 

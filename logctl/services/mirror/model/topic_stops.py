@@ -44,7 +44,7 @@ def loop(topic: str, mirror: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
         f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
-        f"before copying topic {topic} back, end mirror {mirror}: run `logctl mirror failover {mirror}` on the cluster "
+        f"before copying topic {topic} back, end mirror {mirror}: run `mirror failover {mirror}` on the cluster "
         f"that {mirror} copies to; or {_EXCLUDE}",
     )
 
@@ -53,7 +53,7 @@ def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
         f"topic {target_topic} on the target cluster: {harm}; {reason}",
-        f"change the topic setting on the target cluster with `logctl topic alter {target_topic} --config NAME=VALUE`",
+        f"change the topic setting on the target cluster with `topic alter {target_topic} --config NAME=VALUE`",
     )
 
 
@@ -107,7 +107,7 @@ def too_few_partitions(target_topic: str, present: int, needed: int) -> Partitio
         f"topic {target_topic} on the target cluster has records that the mirror did not write, and only {present} of "
         f"the source topic's {needed} partitions",
         f"delete topic {target_topic} on the target cluster, or run "
-        f"`logctl topic alter {target_topic} --partitions {needed}` there",
+        f"`topic alter {target_topic} --partitions {needed}` there",
     )
 
 
@@ -115,7 +115,7 @@ def not_visible(target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
         f"the target cluster does not yet report topic {target_topic} with the source topic's partitions and settings",
-        "check the target cluster with `logctl cluster health`; the mirror retries automatically",
+        "check the target cluster with `cluster health`; the mirror retries automatically",
     )
 
 
@@ -125,8 +125,8 @@ def last_copy_advice(topic: str, target_topic: str, *, is_name_free: bool = True
     options = f"--store FOLDER --topic {target_topic} --no-schemas"
     return (
         f"topic {target_topic} on the target cluster may be the last copy of the deleted records; bring them back with "
-        f"`logctl backup create -C TARGET {options}` and then "
-        f"`logctl backup restore -C SOURCE {options} --as {name}`; "
+        f"`backup create {options}` on the target cluster and then "
+        f"`backup restore {options} --as {name}` on the source cluster; "
         f"if topic {topic} on the source cluster has the restored records, delete the copy before you resume, or the "
         "mirror appends them a second time"
     )
@@ -150,7 +150,7 @@ def partitions_await_resume(topic: str) -> PartitionStop:
         StopCause.SOURCE_RECREATED,
         f"topic {topic} was created again on the source cluster with more partitions; the mirror adds the new "
         "partitions on the target cluster only after you resume copying the existing partitions",
-        f"run `logctl mirror resume {topic}` to resume copying the topic",
+        f"run `mirror resume {topic}` to resume copying the topic",
     )
 
 
@@ -159,6 +159,6 @@ def target_deleted(topic: str, target_topic: str, source_id: bytes, deleted_id: 
     return PartitionStop(
         StopCause.TARGET_RECREATED,
         f"topic {target_topic} was deleted on the target cluster after the mirror had copied records to it",
-        f"run `logctl mirror resume {topic}` to create the topic and copy it again, or {_EXCLUDE}",
+        f"run `mirror resume {topic}` to create the topic and copy it again, or {_EXCLUDE}",
         CopyPosition(source_id, deleted_id, 0, 0),
     )

@@ -45,7 +45,7 @@ def tombstones_expired(partition: TopicPartition, position: CopyPosition, retent
         f"the source cluster has compacted {_named(partition)} beyond offset {position.source_offset}, and the mirror "
         f"may have been behind for longer than delete.retention.ms ({retention_ms}): the target cluster may keep "
         "record keys that the source has deleted",
-        f"{_resume(partition)} to continue copying, and `logctl mirror verify` to find keys that the source cluster "
+        f"{_resume(partition)} to continue copying, and `mirror verify` to find keys that the source cluster "
         "has deleted but the target cluster still has",
         position._replace(caught_up_ms=TOMBSTONES_GIVEN_UP),
     )
@@ -115,7 +115,7 @@ def damaged(partition: TopicPartition, position: CopyPosition, fault: DamagedRec
         StopCause.SOURCE_DAMAGED,
         f"the batch at offset {fault.offset} of {_named(partition)} cannot be read on the source cluster: "
         f"{fault.reason}",
-        f"make an undamaged replica the leader (`logctl record verify {partition[0]}` lists damaged batches), or "
+        f"make an undamaged replica the leader (`record verify {partition[0]}` lists damaged batches), or "
         f"{_resume(partition)} to skip {_offsets(fault.offset, fault.next_offset)}",
         _skipped_to(position, fault.next_offset, fault.source_epoch),
     )
@@ -128,7 +128,7 @@ def unreadable(partition: TopicPartition, position: CopyPosition, hole: SourceHo
     repair = "make an undamaged replica the leader of the source partition, or repair the partition's log"
     if hole.is_remote:
         problem = f"the source cluster's remote storage lacks {offsets} of {_named(partition)}, or holds a damaged copy"
-        repair = f"run `logctl tier verify {partition[0]}` on the source cluster, and restore the objects that it names"
+        repair = f"run `tier verify {partition[0]}` on the source cluster, and restore the objects that it names"
     return PartitionStop(
         StopCause.SOURCE_DAMAGED,
         problem,
@@ -144,7 +144,7 @@ def too_large(
         StopCause.RECORD_TOO_LARGE,
         f"the record at offset {fault.offset} of {_named(partition)} needs a batch of {fault.size_bytes} bytes, but "
         f"max.message.bytes of {topic.target} on the target cluster is {topic.max_batch_bytes}",
-        f"run `logctl config set --topic {topic.target} max.message.bytes={fault.size_bytes}` on the target "
+        f"run `config set --topic {topic.target} max.message.bytes={fault.size_bytes}` on the target "
         f"cluster, or {_resume(partition)} to skip the record",
         _skipped_to(position, fault.offset + 1, fault.source_epoch),
     )
@@ -171,4 +171,4 @@ def _offsets(first: int, end: int) -> str:
 
 
 def _resume(partition: TopicPartition) -> str:
-    return f"run `logctl mirror resume {partition[0]}`"
+    return f"run `mirror resume {partition[0]}`"

@@ -30,7 +30,7 @@ _REPAIRS: Final = {
 
 
 def _resume(part: CopiedPartition) -> str:
-    return f"`logctl mirror resume {part.source[0]}`"
+    return f"`mirror resume {part.source[0]}`"
 
 
 def _at_end(part: CopiedPartition, end: int) -> CopyPosition:

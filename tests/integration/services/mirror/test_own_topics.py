@@ -203,8 +203,8 @@ def test_a_tiered_topic_is_counted_and_copied_with_its_remote_records(pair: Clus
     TierCommands(pair.source.address, bucket.parent).fill("archive", 100, partitions=2)
     rows, warnings = planned(pair, *only("archive"))
     assert 200_000 < rows["archive"]["size_bytes"] < 240_000
-    assert "logctl tier enable archive" in warnings
-    assert re.search("warning +.*logctl tier enable archive", pair.run_once(*only("archive")).err)
+    assert "`tier enable archive" in warnings
+    assert re.search("warning +.*`tier enable archive", pair.run_once(*only("archive")).err)
     pair.assert_equal("archive")
     pair.target.logctl("tier", "enable", "archive", "-y")
     assert "tier enable" not in planned(pair, *only("archive"))[1]
@@ -220,7 +220,7 @@ def test_resume_skips_exactly_the_objects_that_the_store_has_lost(pair: ClusterP
         pair.run_once(*only("holed"), code=1)
         shown = status(pair, "holed", code=1)
         assert f"offsets {first} to {end - 1}" in shown
-        assert "logctl tier verify holed" in shown
+        assert "`tier verify holed" in shown
         pair.target.logctl("mirror", "resume", "holed", "--mirror", "holed", "-y")
     pair.run_once(*only("holed"))
     kept = values[: starts[1]] + values[starts[3] : starts[4]] + values[starts[5] :]

@@ -40,7 +40,7 @@ def planned(monkeypatch):
             RestoreLedger=None,
             RestoreConsumers=Mock(warnings=lambda _: []),
             choose_protection=SimpleNamespace(by_brokers=True, sentence=lambda *_, **__: ""),
-            bare_replace_command="logctl",
+            replace_command=SimpleNamespace(words=[]),
             is_unfinished=False,
             topic_operations={"orders": 1 << (4 if may_write else 3)},
             state_file_warnings=["state files"],
@@ -129,9 +129,10 @@ def test_a_partial_restore_of_topics_that_were_not_named_needs_a_confirmation(ar
 )
 def test_an_advised_restore_keeps_the_time_and_the_store(of_context, until_ms, options):
     settings = ConnectionSettings((), context=SimpleNamespace(name="c", backup_store=of_context))
-    session = SimpleNamespace(target=ClusterTarget(), connection_settings=settings)
-    command = restore_advice.bare_restore_command(session, STORE, until_ms, {})
-    assert set(command.split()) - {"logctl", "backup", "restore"} == options
+    command = restore_advice.restore_command(
+        SimpleNamespace(target=ClusterTarget(), connection_settings=settings), STORE, until_ms, {}
+    )
+    assert set(command.words) - {"backup", "restore"} == options
 
 
 @pytest.mark.parametrize(("failures", "count"), [([], 0), (["topic logs: lost"], 0), (["topic orders: lost"], 1)])

@@ -7,6 +7,7 @@ from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.operation import Plan, ReadyPlan
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.common.advice import advising
 from logctl.common.errors import Declined
 from logctl.services.backup.admin import application_warnings
 from logctl.services.backup.admin.gaps import deleted_topics
@@ -30,7 +31,7 @@ def test_the_topics_of_services_share_their_warnings(monkeypatch):
     monkeypatch.setattr(application_warnings, "existing_topic", lambda _, name: existing.get(name))
     monkeypatch.setattr(application_warnings, "read_definitions", lambda *_: Mock(queries={}))
     pipeline, others = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
-    assert pipeline.endswith(f"run `{' '.join(names[1:10])} connect-configs positions`")
+    assert pipeline.endswith(f"run {' '.join(names[1:10])} connect-configs positions")
     assert all(word in others for word in ("_schemas", "connect-status", "kept-connect-configs", "--topic"))
 
 
@@ -44,8 +45,8 @@ def test_a_restored_connector_that_names_another_registry_gets_the_command(monke
     value = b'{"properties": {"value.converter.schema.registry.url": "http://old"}}'
     monkeypatch.setattr(application_warnings, "saved_records", lambda *_: [Mock(key=b"connector-out", value=value)])
     monkeypatch.setattr(application_warnings, "registry_urls", lambda _: ["http://new"])
-    session = Mock(target=ClusterTarget(context="new"))
-    _, warning = application_warnings._connector_warnings(session, Mock(), {"partitions": []})
+    with advising(ClusterTarget(context="new")):
+        _, warning = application_warnings._connector_warnings(Mock(), Mock(), {"partitions": []})
     assert "`logctl connector set out value.converter.schema.registry.url=http://new -C new`" in warning
 
 
@@ -66,7 +67,8 @@ def test_restored_source_offsets_get_the_commands_for_a_new_snapshot(monkeypatch
     monkeypatch.setattr(application_warnings, "select_topic", lambda *_: Mock(saved=saved))
     monkeypatch.setattr(application_warnings, "_query_warnings", lambda *_: ())
     step = Mock(arguments={"topic": {"name": "positions"}, "source": "", "groups": []})
-    [warning] = application_warnings.application_warnings(Mock(target=ClusterTarget(context="new")), Mock(), [step])
+    with advising(ClusterTarget(context="new")):
+        [warning] = application_warnings.application_warnings(Mock(), Mock(), [step])
     assert warning.startswith("connector in: the restored offsets may be stale")
     assert all(f"`logctl connector {verb} in -C new`" in warning for verb in ("stop", "reset-offsets", "resume"))
 
@@ -80,5 +82,5 @@ def test_queries_count_twice_only_if_source_offsets_are_left_out(monkeypatch, na
     topics["connect-configs"] = {"service": "state", "partitions": [{"extents": []}]}
     fix_results(monkeypatch, application_warnings, existing_topic=None, read_definitions=Mock(queries={}))
     pipeline, _ = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
-    assert pipeline.endswith(f"run `{' '.join(names)}`")
+    assert pipeline.endswith(f"run {' '.join(names)}")
     assert ("count them again" in pipeline) == is_counted

@@ -31,13 +31,12 @@ def test_the_list_claims_that_nothing_is_left_behind_only_by_a_stored_account(mo
     assert (listed["left_behind"], listed["access_left_behind"]) == (count, count)
 
 
-@pytest.mark.parametrize(("by_partition", "advice"), [(True, [None, "resume --to b"]), (False, ["of all --to b"])])
-def test_the_status_has_a_row_per_topic_or_partition_whose_advice_names_the_cluster(monkeypatch, by_partition, advice):
+@pytest.mark.parametrize(("by_partition", "advice"), [(True, [None, "resume"]), (False, ["of all"])])
+def test_the_status_has_a_row_per_topic_or_partition(monkeypatch, by_partition, advice):
     rows = [{"topic": "orders", "stopped": 0, "advice": text} for text in (None, "resume")]
     figures = Mock(rows=lambda: rows, partitions=list, failures={}, account=lambda _: SourceAccount(()))
     fix_results(monkeypatch, status, mirror_name="dr", read_mirror=None, _MirrorFigures=figures, _notes=[])
     fix_results(monkeypatch, status, _reported_problems=[], _by_topic=[rows[1] | {"advice": "of all"}])
-    monkeypatch.setattr(status, "with_resume_flags", lambda text, *_: f"{text} --to b")
     view = status.mirror_status(fixed_session(), "dr", by_partition=by_partition, is_source_lost=True)
     assert [row["advice"] for row in view.items] == advice
 

@@ -4,6 +4,7 @@ import json
 from unittest.mock import MagicMock
 
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.common.advice import advising
 from logctl.services.mirror.admin import connector_effects, copy_effects, kept_records
 from logctl.services.mirror.model.progress import UnmatchedRecords
 
@@ -14,8 +15,8 @@ def test_connector_set_names_the_target_cluster(monkeypatch):
     monkeypatch.setattr(connector_effects, "recognise_topics", lambda *_: {"configs": recognised})
     monkeypatch.setattr(connector_effects, "NewestValues", lambda *_: MagicMock(values=stored))
     monkeypatch.setattr(connector_effects, "find_service", lambda *_: None)
-    session = MagicMock(target=ClusterTarget(context="standby"))
-    found = connector_effects.connector_consequences(session, None, MagicMock(has_prefix=False), ["configs"])
+    with advising(ClusterTarget(context="standby")):
+        found = [*connector_effects.connector_consequences(MagicMock(), None, MagicMock(has_prefix=False), ["configs"])]
     assert "registry.url=URL -C standby`" in next(entry.advice for entry in found if "registry" in entry.kind)
 
 

@@ -1,24 +1,32 @@
 """The commands that are advised on a mirror's target reach the right cluster, and leave the copies intact."""
 
+import pytest
+from support.fakes.fixed_results import commands_in
+
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.contexts.target_flags import command_for
-from logctl.services.mirror.admin.status import with_resume_flags
-from logctl.services.mirror.model.control import MirrorPhase
+from logctl.common.advice import advising
+from logctl.services.mirror.admin.partition_progress import stop_advice
+from logctl.services.mirror.model.control import MirrorControl, MirrorPhase
 from logctl.services.mirror.model.local_copies import LocalCopies, TopicCopy
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.mirrored import definitions_mirror
 
 STANDBY = ClusterTarget(context="b")
 
 
-def test_a_command_that_names_a_cluster_gets_no_flags() -> None:
-    command = "logctl backup restore -C SOURCE --topic gps"
-    assert command_for(STANDBY, command) == command
-
-
-def test_the_advice_to_resume_names_the_mirror_and_the_cluster() -> None:
-    for text in ("`logctl mirror resume gps`", "`logctl mirror resume gps --mirror dr`"):
-        assert with_resume_flags(text, "dr", STANDBY) == "`logctl mirror resume gps --mirror dr -C b`"
+@pytest.mark.parametrize(
+    ("cause", "resumed", "commands"),
+    [
+        (StopCause.FOREIGN_RECORDS, CopyPosition(bytes(16), bytes(16), 0, 0), ["mirror resume gps --mirror dr -C b"]),
+        (StopCause.TARGET_TRUNCATED, None, ["mirror resume gps --mirror dr -C b"]),
+        (StopCause.NOT_AUTHORIZED, None, []),
+    ],
+)
+def test_the_advice_to_resume_names_the_mirror_and_the_cluster(cause, resumed, commands) -> None:
+    with advising(STANDBY):
+        advice = stop_advice(MirrorControl("dr", {}), ("gps", 0), PartitionStop(cause, "", "stored", resumed))
+    assert (advice.startswith("stored"), commands_in(advice)) == (True, commands)
 
 
 def test_a_mirror_owns_copied_definitions_until_its_failover() -> None:

@@ -10,11 +10,11 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.common.patterns import is_pattern, matches, require_matches
 from logctl.services.mirror.admin.account import mirror_account
@@ -192,7 +192,7 @@ def _compared_topics(
     items = [item for item in account.items if item.kind is AccountKind.TOPIC]
     uncopied = {item.name for item in items if item.reason is not None and not item.is_outstanding}
     names = {topic for topic, _ in partitions} | {item.name for item in items if item.is_missing}
-    hint = f"list the mirror's topics with `logctl mirror status {mirror.name}`"
+    hint = f"list the mirror's topics with {Command(t'mirror status {mirror.name}')}"
     for sentence in require_matches(patterns, names, f"topic of mirror {mirror.name}", hint=hint):
         source.cluster.warn_operator(sentence)
     topics = by_topic(sorted(partition for partition in partitions if partition[0] not in uncopied))
@@ -241,7 +241,7 @@ def _notes(
         parts.append(f"not compared, because another mirror copies them: {named_items(others, 5)}")
     hidden = [f"{kind}s" for kind in (AccountKind.TOPIC, AccountKind.GROUP) if kind in verified.judged.unlisted]
     parts += [f"the source may have further {' and '.join(hidden)}, which it did not list"] if hidden else []
-    yield from account_lines(verified.account, f"`logctl mirror account {mirror.name}`")
+    yield from account_lines(verified.account, str(Command(t"mirror account {mirror.name}")))
     scope = f", only --topic {join_names(patterns)}" if patterns else ""
     yield f"mirror {mirror.name}{scope}: {verdict}; {'; '.join(parts)}"
 
@@ -254,5 +254,5 @@ def _earlier_notes(session: Session, mirror: FoundMirror, totals: Sequence[Verif
     for topic in filter(earlier.__contains__, older):
         topics.setdefault(earlier[topic][0], []).append(topic)
     for name, copied in topics.items():
-        command = command_for(session.target, f"logctl mirror verify {name}")
-        yield f"mirror {name} has copied older records of {join_names(copied, 5)}: compare them with `{command}`"
+        command = Command(t"mirror verify {name}")
+        yield f"mirror {name} has copied older records of {join_names(copied, 5)}: compare them with {command}"

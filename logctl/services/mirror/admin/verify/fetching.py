@@ -51,7 +51,7 @@ class FetchedLog:
         if not wait_until(lambda: self._refresh().end >= end, deadline):
             raise DeadlineExceeded(
                 f"{self.place} cannot be read from offset {self.held.end} on: a transaction is still open",
-                "find the open transaction with `logctl txn producers --open`; after it ends, repeat the command",
+                "find it with `txn producers --open` on that cluster; after it ends, repeat the command",
             )
         return end
 

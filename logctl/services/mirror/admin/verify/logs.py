@@ -157,7 +157,7 @@ class LogCursor:
     def _damaged(self, header: BatchHeader, reason: object) -> UnreadableBatch:
         return UnreadableBatch(
             f"{self._place}, offset {header.base_offset}: the batch cannot be read: {reason}",
-            "list the damaged batches with `logctl record verify` on the cluster that holds them",
+            "list the damaged batches with `record verify` on the cluster that holds them",
         )
 
 

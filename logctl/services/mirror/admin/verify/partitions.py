@@ -12,6 +12,7 @@ from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError, NotFound, OperationFailed, Unreachable
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import LogBounds
@@ -55,7 +56,7 @@ class _HeldTopic(NamedTuple):
 
     def check(self, number: int, copied_id: bytes) -> None:
         """Raises OperationFailed unless the partition is the one that the offset map describes."""
-        hint = "run `logctl mirror status` to see the state of the mirrored topics"
+        hint = f"run {Command('mirror status')} to see the state of the mirrored topics"
         if not self.held:
             raise NotFound(f"topic {self.name} does not exist on the {self.side} cluster", hint)
         if _NO_TOPIC_ID not in (copied_id, self.topic_id) and copied_id != self.topic_id:
