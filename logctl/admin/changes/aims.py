@@ -31,6 +31,11 @@ def check_aims(plan: Plan, session: Session) -> Iterator[Remains]:
         session.deadline.extend(deadline.elapsed_s)
 
 
+def unmet_remains(consequence: Consequence, session: Session) -> Remains:
+    """Return the event for an aim that a step has missed. It fails the change, unless its kind was allowed."""
+    return Remains(consequence, fails=consequence.kind not in session.allowed)
+
+
 def _judged(event: Remains, session: Session) -> Remains:
     """Return the event, which fails the change if its kind is an unmet aim that was not allowed."""
     if event.consequence.category is not ConsequenceClass.UNMET:

@@ -137,14 +137,15 @@ def test_a_refused_or_excluded_topic_does_not_block_the_others(site):
     site.unsaved(f"topic delete {lost} {unwanted}")
     assert f"topic {site.topic} is not restored" in site.run("backup restore --exclude *-unwanted --dry-run", 5)
     assert json.loads(site.run("backup restore --dry-run --exit-code -o json", 5))["title"] == "restore 2 of 3 topics"
-    for selection in "", f"--topic {site.topic}*":
-        assert "without a confirmation" in site.run(f"backup restore {selection}", 5)
-    [refusal] = json.loads(site.run("backup restore --exclude *-unwanted -y -o json", 4))["remaining"]
+    for selection in "-y", f"--topic {site.topic}*":
+        assert "--allow restore-refused" in site.run(f"backup restore {selection}", 5)
+    partly = "backup restore --exclude *-unwanted --allow restore-refused -o json"
+    [refusal] = json.loads(site.run(partly))["remaining"]
     assert refusal["fields"] == {"topic": site.topic}
     assert site.run(f"topic list {site.topic}-* -o name").split() == [lost, unsaved]
     site.run("backup restore --exclude *-unwanted", 5)
     site.run("backup restore --exclude *", 1)
-    site.run(f"backup restore --topic {site.topic} --topic {unwanted}", 4)
+    site.run(f"backup restore --topic {site.topic} --topic {unwanted} --allow restore-refused")
 
 
 def test_the_deletion_of_a_user_who_sees_few_topics_hides_no_topic():
@@ -187,7 +188,8 @@ def test_a_damaged_object_is_named(site, folder, harm):
     path.write_bytes(data) if harm == "changed" else path.unlink()
     code = int((folder, harm) != ("points", "missing"))  # which a killed run leaves too
     assert path.name in site.run("backup verify", code)
-    assert path.name in site.restore(code=code)
+    is_refused = (folder, harm) == ("data", "missing")  # a changed object is found only when it is read
+    assert path.name in site.restore(code=5 if is_refused else code)
     if folder == "data":
         assert path.name in site.restore("--skip-damaged", 4)
         assert site.values() == "d"

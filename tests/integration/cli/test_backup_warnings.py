@@ -1,4 +1,4 @@
-"""Warnings of backups and restores that change no exit code."""
+"""Warnings of backups and restores."""
 
 from support.clusters.node import running_node
 from support.clusters.registry import running_registry
@@ -14,7 +14,7 @@ def test_the_first_point_in_the_store_of_another_cluster_warns(backup_site, tmp_
         assert "none of this cluster" not in backup_site.run(create)
 
 
-def test_a_restore_warns_if_the_brokers_lack_the_space(backup_site, monkeypatch):
+def test_a_restore_is_refused_if_the_brokers_lack_the_space(backup_site, monkeypatch):
     backup_site.save()
     assert "of free space" not in backup_site.restore("--dry-run")
     reported = restore_room.reported_log_dirs
@@ -23,9 +23,9 @@ def test_a_restore_warns_if_the_brokers_lack_the_space(backup_site, monkeypatch)
         return [log_dir._replace(usable_bytes=1) for log_dir in reported(*arguments)]
 
     monkeypatch.setattr(restore_room, "reported_log_dirs", nearly_full)
-    assert "of free space" in backup_site.restore("--dry-run")
-    assert "of free space" in backup_site.restore(code=5)
-    assert "of free space" in backup_site.restore("-y")
+    for options in "--dry-run", "-y":
+        assert "--allow restore-fills-disks" in backup_site.restore(options, 5)
+    assert "of free space" in backup_site.restore("--allow restore-fills-disks")
     assert "of free space" not in backup_site.restore()
 
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
@@ -45,7 +46,7 @@ _PIPELINE_PARTS: Final = {
 """By the role of a service's topic."""
 
 
-def application_warnings(session: Session, store: BackupStore, steps: Sequence[Step]) -> Iterator[str]:
+def application_warnings(session: Session, store: BackupStore, steps: Sequence[Step]) -> Iterator[Consequence]:
     """Yield the warnings for the steps that restore topics."""
     topics = {
         step.arguments["topic"]["name"]: select_topic(step.arguments["source"], store.index).saved for step in steps
@@ -53,9 +54,13 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
     has_groups = any(step.arguments["groups"] for step in steps)
     if has_groups and (outputs := [name for name, topic in topics.items() if _ends_with_transactions(store, topic)]):
         yield (
-            f"transactions wrote to {join_names(outputs, 10)}, and the groups' offsets were saved before the "
-            f"records: if the writer was not an earlier restore but an exactly-once application that ran during "
-            f"the backup, that application repeats its last transactions, and writes their results twice"
+            warning(
+                "transactions-repeated",
+                f"transactions wrote to {join_names(outputs, 10)}, and the groups' offsets were saved before the "
+                f"records: if the writer was not an earlier restore but an exactly-once application that ran during "
+                f"the backup, that application repeats its last transactions, and writes their results twice",
+                topics=outputs,
+            )
         )
     if topics:
         groups = {step.arguments["topic"]["name"]: step.arguments["groups"] for step in steps}
@@ -63,7 +68,7 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
         try:
             yield from _query_warnings(session, store, topics, groups)
         except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
-            yield f"cannot check whether SQL queries use the restored topics: {error.message}"
+            yield warning("unknown", f"cannot check whether SQL queries use the restored topics: {error.message}")
     for name, topic in topics.items():
         role = _saved_role(name, topic)
         if role == "config":
@@ -74,7 +79,7 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
 
 def service_topic_warnings(
     session: Session, topics: Mapping[str, SavedTopic], command: Callable[[Sequence[str]], Command]
-) -> Iterator[str]:
+) -> Iterator[Consequence]:
     """Yield at most three warnings about the topics that a restore leaves out, because they hold a service's state.
     `command` returns the command that restores the given topics with this restore's options."""
     reasons = {name: topic["service"] for name, topic in topics.items()}
@@ -84,20 +89,36 @@ def service_topic_warnings(
         is_counted = "offset" in roles.values() and (DEFINITIONS_TOPIC in roles or _has_queries(session))
         counting = ", and SQL queries that read a connector's topics as streams would count them again" * is_counted
         yield (
-            f"this restore leaves out {lacking}; without them, new queries and connectors would write earlier records "
-            f"again{counting}. After this restore, and before you apply SQL scripts or start a Connect worker, run "
-            f"{command(list(roles))}"
+            warning(
+                "pipeline-not-restored",
+                f"this restore leaves out {lacking}; without them, new queries and connectors would write earlier "
+                f"records again{counting}. After this restore, and before you apply SQL scripts or start a Connect "
+                f"worker, run {command(list(roles))}",
+                topics=list(roles),
+            )
         )
     if RULES_TOPIC in reasons:
         yield (
-            "the team's journal and rules are not restored; on a new cluster, run "
-            f"{Command('audit share --rules FILE')}, and adopt hotfixes in the state files before a job runs"
+            warning(
+                "service-topics-not-restored",
+                "the team's journal and rules are not restored; on a new cluster, run "
+                f"{Command('audit share --rules FILE')}, and adopt hotfixes in the state files before a job runs",
+                topics=[RULES_TOPIC],
+            )
         )
     others = [name for name in reasons if name not in (RULES_TOPIC, STATUS_TOPIC, *roles)]
     if len(others) == 1:
-        yield f"topic {others[0]} is restored only with --topic {others[0]}: {reasons[others[0]]}"
+        yield warning(
+            "service-topics-not-restored",
+            f"topic {others[0]} is restored only with --topic {others[0]}: {reasons[others[0]]}",
+            topics=others,
+        )
     elif others:
-        yield f"restored only with --topic NAME, because they hold the state of services: {', '.join(others)}"
+        yield warning(
+            "service-topics-not-restored",
+            f"restored only with --topic NAME, because they hold the state of services: {', '.join(others)}",
+            topics=others,
+        )
 
 
 def _has_queries(session: Session) -> bool:
@@ -129,24 +150,32 @@ def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:
     return any(batch.header.is_transactional for batch in saved_batches(store, newest))
 
 
-def _connector_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[str]:
+def _connector_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[Consequence]:
     """Yield a warning for the connectors in a config topic that start with a worker, and one for each connector that
     names another registry than this cluster's."""
     connectors, halted = stored_connectors(_newest_values(store, topic))
     if running := [name for name in connectors if name not in halted]:
         yield (
-            f"the first Connect worker starts {with_noun('connector', running, 10)} at once, with the saved settings, "
-            "so a sink writes to the same external system as before; if the original cluster is still in use, as in "
-            "a drill, start no worker that can reach its external systems"
+            warning(
+                "connectors-start-with-worker",
+                f"the first Connect worker starts {with_noun('connector', running, 10)} at once, with the saved "
+                "settings, so a sink writes to the same external system as before; if the original cluster is still in "
+                "use, as in a drill, start no worker that can reach its external systems",
+                connectors=running,
+            )
         )
     for name, keys, command in registry_changes(connectors, registry_urls(session)):
         yield (
-            f"connector {name} keeps the saved schema registry in {join_names(keys, 10)}; to use this cluster's "
-            f"registry, run {command} once the worker runs"
+            warning(
+                "connector-keeps-registry",
+                f"connector {name} keeps the saved schema registry in {join_names(keys, 10)}; to use this cluster's "
+                f"registry, run {command} once the worker runs",
+                connectors=[name],
+            )
         )
 
 
-def _source_offset_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[str]:
+def _source_offset_warnings(session: Session, store: BackupStore, topic: SavedTopic) -> Iterator[Consequence]:
     """Yield a warning for each source connector that has offsets in an offset topic."""
     names = set()
     for key in _newest_values(store, topic):
@@ -155,8 +184,7 @@ def _source_offset_warnings(session: Session, store: BackupStore, topic: SavedTo
                 case [str(name), _] | {"payload": [str(name), _]}:
                     names.add(name)
     for name in sorted(names):
-        stale = stale_offsets_warning(name, "restored")
-        yield f"{stale.message}; {stale.advice}"
+        yield stale_offsets_warning(name, "restored")
 
 
 def _newest_values(store: BackupStore, topic: SavedTopic) -> dict[bytes, bytes]:
@@ -167,7 +195,7 @@ def _newest_values(store: BackupStore, topic: SavedTopic) -> dict[bytes, bytes]:
 
 def _query_warnings(
     session: Session, store: BackupStore, topics: Mapping[str, SavedTopic], groups: Mapping[str, Sequence[str]]
-) -> Iterator[str]:
+) -> Iterator[Consequence]:
     """Yield a warning for the queries that use the topics. `groups`: those that get offsets, by topic."""
     try:
         definitions = _saved_definitions(store, topics) or read_definitions(session.cluster, session.deadline)
@@ -214,8 +242,13 @@ def _query_warnings(
         }
         advice = recovery_advice(failing, queries, histories, starts, "after the restore")
         yield (
-            f"these SQL queries will fail, because a query cannot continue on a restored topic: "
-            f"{', '.join(query.id for query in failing)}; {advice}"
+            warning(
+                "restore-fails-queries",
+                f"these SQL queries will fail, because a query cannot continue on a restored topic: "
+                f"{', '.join(query.id for query in failing)}",
+                advice,
+                queries=[query.id for query in failing],
+            )
         )
 
 

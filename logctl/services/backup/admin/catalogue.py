@@ -162,7 +162,7 @@ def restore(
     A group that is reading and a conflicting schema id are refused. A topic with other records needs --replace, which
     first saves those records in the store. A retention limit that would delete restored records at once is raised.
 
-    If a topic is refused, the other topics are restored only after a confirmation, or if --topic gives their names.
+    If a topic is refused, the other topics are restored only with --allow restore-refused.
 
     --timeout limits each wait.
     """

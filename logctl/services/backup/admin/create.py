@@ -13,6 +13,7 @@ from operator import itemgetter
 from typing import Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.aims import unmet_remains
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, Outcomes, Remains, RunningAction, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
@@ -102,8 +103,8 @@ class CreateRequest(NamedTuple):
         sentence = f"save {'all' if self.full else 'the new'} records of {counted(len(chosen), 'topic')}"
         step = Step(create.name, f"{sentence}: {join_names(chosen, 10)}" if chosen else sentence, arguments)
         changes = (Change(_RESOURCE, None, {BY_STEP: True}),)
-        warnings = tuple(entry.sentence for entry in findings)
-        return ReadyPlan(Plan(f"add a backup point to {store.url}", changes, (step,), warnings=warnings))
+        doubts = tuple(warning("pattern-suspect", entry.sentence) for entry in findings)
+        return ReadyPlan(Plan(f"add a backup point to {store.url}", changes, (step,), consequences=doubts))
 
 
 class PointRun:
@@ -360,7 +361,8 @@ def _events(session: Session, arguments: CreateArguments) -> RunningAction:
     failing = run.gaps if arguments.get("fail_on_gaps") else ()
     for sentence in point["warnings"]:
         yield Remains(warning("backup-gap", sentence, run.advice.get(sentence, "")), sentence in failing)
-    yield from (Remains(warning("backup-incomplete", sentence), fails=True) for sentence in point["failures"])
+    for sentence in point["failures"]:
+        yield unmet_remains(warning("backup-incomplete", sentence), session)
     sentence = (
         f"saved point {point['id']} with {counted(len(point['topics']), 'topic')} and "
         f"{counted(point['records'], 'record')} ({size_text(point['added_bytes'])} new); "

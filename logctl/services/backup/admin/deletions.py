@@ -13,6 +13,7 @@ from functools import partial
 from typing import Final, NotRequired, TypedDict
 
 from logctl.admin.changes.action import trimmed_topics
+from logctl.admin.changes.consequence import NOT_UNDONE, Consequence, distinct, warning
 from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
@@ -85,14 +86,13 @@ def _deleted_topic(step: Step) -> str:
 def with_saving(plan: Plan, session: Session) -> Plan:
     """Return the plan in which each deletion or trim first saves its topic. A plan of state files also warns of the
     saved records that its topics lack."""
-    if files := plan.state_files:
-        saved_before = saved_namesakes(plan, session)
-        plan = plan._replace(state_files=files._replace(consequences=(*saved_before, *files.consequences)))
+    if plan.state_files:
+        plan = plan._replace(consequences=distinct((*saved_namesakes(plan, session), *plan.consequences)))
     names = tuple(dict.fromkeys(filter(None, map(_deleted_topic, plan.steps))))
     if not names:
         return plan
     if _is_switched_off():
-        return plan._replace(warnings=(*plan.warnings, _SWITCHED_OFF))
+        return plan.with_consequences([warning("backup-switched-off", _SWITCHED_OFF)])
     from logctl.services.backup.admin.restore_settings import comeback_warnings
 
     try:
@@ -127,15 +127,19 @@ def with_saving(plan: Plan, session: Session) -> Plan:
             undo=undo if step.action == "topic.delete" else None,
         )
 
-    warnings = (*plan.warnings, *_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted))
+    warnings = [*_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted)]
+    warnings += _hidden_group_warnings(session, deleted)
+    return plan._replace(steps=tuple(map(saving, plan.steps))).with_consequences(warnings)
+
+
+def _hidden_group_warnings(session: Session, deleted: Sequence[str]) -> Iterator[Consequence]:
     if deleted and not describes_all_groups(session.cluster, session.deadline):
-        warnings += (
-            (
-                "the offsets of groups that you may not describe are not saved, so after an undo those groups skip or "
-                f"replay the records of {join_names(deleted)}; an administrator's {Command('backup create')} saves them"
-            ),
+        message = (
+            "the offsets of groups that you may not describe are not saved, so after an undo those groups skip or "
+            f"replay the records of {join_names(deleted)}"
         )
-    return plan._replace(steps=tuple(map(saving, plan.steps)), warnings=warnings)
+        advice = f"an administrator's {Command('backup create')} saves them"
+        yield warning("hidden-groups-unsaved", message, advice, topics=list(deleted))
 
 
 def _chosen_brokers(topic: Topic, running: Collection[int]) -> list[int]:
@@ -145,26 +149,44 @@ def _chosen_brokers(topic: Topic, running: Collection[int]) -> list[int]:
     return sorted(set(replicas)) if avoids_some else []
 
 
-def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mapping[str, str]) -> Iterator[str]:
+def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mapping[str, str]) -> Iterator[Consequence]:
     cluster, deadline = session.cluster, session.deadline
-    if names := join_names([name for name in deleted if name not in obstacles]):
+    if topics := [name for name in deleted if name not in obstacles]:
+        names = join_names(topics)
         if description_of(cluster, deadline).is_standard:
             effect = RETRIED if honour_closed_topics(cluster, deadline) else FAILED
-            yield f"writes to {names} are refused from the last save on, so that no record is lost: {effect}"
+            yield warning(
+                "deletion-closes-topics",
+                f"writes to {names} are refused from the last save on, so that no record is lost: {effect}",
+                topics=topics,
+            )
             if effect == FAILED:
                 yield (
-                    f"to use a deleted topic's name again, restore the topic or run {Command('topic create')}: after a "
-                    "restart of Apache Kafka, a topic that another client has created can refuse writes too, which "
-                    f"{Command('cluster health')} then reports"
+                    warning(
+                        "seal-may-return",
+                        f"to use a deleted topic's name again, restore the topic or run {Command('topic create')}: "
+                        "after a restart of Apache Kafka, a topic that another client has created can refuse writes "
+                        f"too, which {Command('cluster health')} then reports",
+                        topics=topics,
+                    )
                 )
         else:
             yield (
-                f"stop the producers of {names}: if this cluster applies the settings that keep them out, {FAILED}; "
-                f"otherwise {_LOST}"
+                warning(
+                    "last-writes-unsaved",
+                    f"stop the producers of {names}: if this cluster applies the settings that keep them out, "
+                    f"{FAILED}; otherwise {_LOST}",
+                    topics=topics,
+                )
             )
     for reason in dict.fromkeys(obstacles.values()):
-        names = join_names([name for name in deleted if obstacles.get(name) == reason])
-        yield f"stop the producers of {names}, which cannot be kept out because {reason}: {_LOST}"
+        topics = [name for name in deleted if obstacles.get(name) == reason]
+        names = join_names(topics)
+        yield warning(
+            "last-writes-unsaved",
+            f"stop the producers of {names}, which cannot be kept out because {reason}: {_LOST}",
+            topics=topics,
+        )
 
 
 def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) -> RunningAction:
@@ -350,7 +372,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
     from logctl.services.backup.admin.successors import namesake_warnings, points_until, undo_source
 
     steps: list[Step] = []
-    changes, warnings = {change.resource: change for change in plan.changes}, list(plan.warnings)
+    changes, warnings = {change.resource: change for change in plan.changes}, list[Consequence]()
     for step in plan.steps:
         if step.action != _UNDELETE or "label" not in step.arguments:
             steps.append(step)
@@ -369,13 +391,19 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         steps += restore.steps
         if brokers := ",".join(map(str, step.arguments.get("brokers", ()))):
             warnings.append(
-                f"the cluster places topic {name} anew; to return the topic to its former brokers, then run "
-                f"{Command(t'reassign execute --topic {name} --to-brokers {brokers}')}"
+                warning(
+                    "restore-places-anew",
+                    f"the cluster places topic {name} anew; to return the topic to its former brokers, then run "
+                    f"{Command(t'reassign execute --topic {name} --to-brokers {brokers}')}",
+                    topic=name,
+                )
             )
         changes |= {change.resource: change for change in restore.changes}
-        warnings += [*restore.warnings, *namesakes, *application_warnings(session, store, restore.steps)]
-        plan = plan._replace(summary=plan.summary + restore.summary, not_undone=(*plan.not_undone, *planner.left_out))
-    return plan._replace(steps=tuple(steps), changes=tuple(changes.values()), warnings=tuple(warnings))
+        warnings += (entry._replace(kind=NOT_UNDONE) for entry in planner.left_out)
+        warnings += (entry for entry in restore.consequences if entry not in planner.left_out)
+        warnings += [*namesakes, *application_warnings(session, store, restore.steps)]
+        plan = plan._replace(summary=plan.summary + restore.summary).allowing(*restore.allowed)
+    return plan._replace(steps=tuple(steps), changes=tuple(changes.values())).with_consequences(warnings)
 
 
 DELETION_BACKUP: Final = DeletionBackup(with_saving, save_first, saved_hint)

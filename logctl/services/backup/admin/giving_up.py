@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
 from logctl.admin.changes.risk import Risk
@@ -63,16 +64,19 @@ class GiveUpRequest(NamedTuple):
             )
             for name in names
         )
-        warnings = tuple(
-            (
+        consequences = tuple(
+            warning(
+                "restore-given-up",
                 f"topic {name} keeps its present records and settings, and its next backup replaces the earlier points "
-                f"in restores; check for interim settings with {Command(t'config list --topic {name}')}"
+                "in restores",
+                f"check for interim settings with {Command(t'config list --topic {name}')}",
+                topic=name,
             )
             for name in names
         )
         changes = tuple(Change(restored_resource(name), None, {BY_STEP: True}) for name in names)
         title = steps[0].sentence if len(steps) == 1 else f"give up {len(steps)} restores"
-        return ReadyPlan(Plan(title, changes, steps, warnings=warnings))
+        return ReadyPlan(Plan(title, changes, steps, consequences=consequences))
 
 
 @action("backup-topic.give_up", words="give up a restore")

@@ -7,6 +7,7 @@ from itertools import chain
 from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -77,7 +78,7 @@ class PruneRequest(NamedTuple):
             plan._replace(
                 changes=(Change(_RESOURCE, None, {BY_STEP: True}),),
                 steps=(Step(prune.name, sentence, arguments, Risk.DESTRUCTIVE),),
-                warnings=tuple(_loss_warnings(points, removed, lost)),
+                consequences=tuple(_loss_warnings(points, removed, lost)),
             )
         )
 
@@ -94,7 +95,7 @@ def _last_copies(points: Sequence[Point], removed: Collection[str]) -> list[str]
     return sorted({topic[0] for point in points for topic in point["topics"].items() if topic not in kept})
 
 
-def _loss_warnings(points: Sequence[Point], removed: Collection[str], lost: Sequence[str]) -> Iterator[str]:
+def _loss_warnings(points: Sequence[Point], removed: Collection[str], lost: Sequence[str]) -> Iterator[Consequence]:
     newest = {
         name: topic_id
         for point in points
@@ -104,11 +105,17 @@ def _loss_warnings(points: Sequence[Point], removed: Collection[str], lost: Sequ
     kept = {topic for point in points if point["id"] not in removed for topic in point["topics"].items()}
     earlier = [name for name in lost if (name, newest.get(name)) in kept]
     if latest := [name for name in lost if name not in earlier]:
-        yield f"the last backup of these topics is removed: {join_names(latest, 20)}"
+        yield warning(
+            "last-backup-pruned", f"the last backup of these topics is removed: {join_names(latest, 20)}", topics=latest
+        )
     if earlier:
         yield (
-            f"these topics stay saved, but deleted topics of the same names lose their backups: "
-            f"{join_names(earlier, 20)}"
+            warning(
+                "namesake-backup-pruned",
+                f"these topics stay saved, but deleted topics of the same names lose their backups: "
+                f"{join_names(earlier, 20)}",
+                topics=earlier,
+            )
         )
 
 

@@ -1,11 +1,11 @@
-"""Lets a restore go on without the topics that it must refuse, and end as partly done."""
+"""Plans a restore without the topics that it must refuse. Such a plan runs only if that is allowed."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Operation, Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
@@ -22,13 +22,11 @@ def refusal_sentences(refused: Mapping[str, LogctlError]) -> list[str]:
 class PartialRestore(NamedTuple):
     """The restore of the `accepted` topics. Its plan keeps the refusals, so that a resumed run reports them too.
 
-    A refusal shows that the cluster is in use, so a missing topic may have been deleted on purpose. The plan therefore
-    needs a confirmation, unless the accepted topics `are_named` exactly.
+    A refusal shows that the cluster is in use, so a missing topic may have been deleted on purpose.
     """
 
     accepted: Operation
     refused: Mapping[str, LogctlError]
-    are_named: bool
 
     def check(self) -> None:
         self.accepted.check()
@@ -38,14 +36,16 @@ class PartialRestore(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         plan, sentences = self.accepted.plan(snapshot), refusal_sentences(self.refused)
-        return plan._replace(
-            warnings=(*sentences, *plan.warnings),
-            aims={_KIND: list(zip(self.refused, sentences, strict=True))},
-            refusal=next(iter(self.refused.values())),
-            needs_confirmation=plan.needs_confirmation or not self.are_named,
-        )
+        refusals = list(zip(self.refused, sentences, strict=True))
+        advice = "name the wanted topics with --topic, or leave the refused topics out with --exclude"
+        first = (_refusal(name, sentence, advice) for name, sentence in refusals)
+        return plan._replace(consequences=(*first, *plan.consequences), aims={**plan.aims, _KIND: refusals})
+
+
+def _refusal(topic: str, sentence: str, advice: str = "") -> Consequence:
+    return warning("restore-refused", sentence, advice, topic=topic)
 
 
 def refused_topics(plan: Plan, session: Session) -> Iterator[Remains]:
     for name, sentence in plan.aims.get(_KIND, ()):
-        yield Remains(warning("restore-refused", sentence, topic=name), fails=True)
+        yield Remains(_refusal(name, sentence), fails=True)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from logctl.admin.acls.acls import Grant
 from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
@@ -79,7 +80,7 @@ class RestoreRequest(NamedTuple):
 
     def resolve(self, session: Session) -> Operation:
         store, until_ms = open_backups(self.store.locate(session), session), self._until_ms()
-        warnings = store.lost_point_warnings()
+        warnings = [warning("points-unreadable", text) for text in store.lost_point_warnings()]
         points = self._points(session, store, warnings)
         names = self._names(points, until_ms, warnings)
         sources = [self._chosen_source(session, store, points, name, until_ms) for name in names]
@@ -112,16 +113,19 @@ class RestoreRequest(NamedTuple):
             warnings += reader_warnings(session, names[0], new_name, restored)
         if any(isinstance(operation, Grant) for operation in access):
             warnings.append(
-                f"--acls also brings back the ACLs that were revoked after the backup; check {Command('acl list')}, "
-                "or leave out --acls if state files declare your ACLs"
+                warning(
+                    "revoked-acls-restored",
+                    "--acls also brings back the ACLs that were revoked after the backup; check "
+                    f"{Command('acl list')}, or leave out --acls if state files declare your ACLs",
+                )
             )
-        ready = map(ReadyPlan, (Plan(title, warnings=tuple(warnings)), schemas, *plans))
+        ready = map(ReadyPlan, (Plan(title).with_consequences(warnings), schemas, *plans))
         combined = CombinedOperation(title, (*ready, *access))
         session.deadline.renew()
-        return PartialRestore(combined, refused, planned.keys() <= set(self.topics)) if refused else combined
+        return PartialRestore(combined, refused) if refused else combined
 
     def _topic_plans(
-        self, session: Session, store: BackupStore, sources: Sequence[TopicSource], warnings: list[str]
+        self, session: Session, store: BackupStore, sources: Sequence[TopicSource], warnings: list[Consequence]
     ) -> tuple[dict[str, Plan], dict[str, LogctlError]]:
         """Return the plans and the refusals, by saved topic. Raises the first refusal if no topic is left to write."""
         location, digest, plans = self.store.locate(session), self._digest(session), {}
@@ -146,9 +150,7 @@ class RestoreRequest(NamedTuple):
             for sentence in refusal_sentences(refused)[1:]:
                 session.front_end.warn(sentence)
             raise next(iter(refused.values()))
-        if lacks_room := tuple(room_warnings(session, needed_bytes)):
-            warnings += lacks_room
-            plans = {name: plan._replace(needs_confirmation=True) for name, plan in plans.items()}
+        warnings += room_warnings(session, needed_bytes)
         warnings += service_topic_warnings(session, of_services, partial(self._command_for_topics, session))
         return plans, refused
 
@@ -176,13 +178,13 @@ class RestoreRequest(NamedTuple):
         arguments = (*self[1:added], *filter(None, self[added:]))
         return sha256(repr((cluster_id, self.store.locate(session), arguments)).encode()).hexdigest()[:16]
 
-    def _points(self, session: Session, store: BackupStore, warnings: list[str]) -> list[Point]:
+    def _points(self, session: Session, store: BackupStore, warnings: list[Consequence]) -> list[Point]:
         """Return the points of one cluster that the restore may use, oldest first."""
         points, damaged = store.points()
         for point_id, damage in damaged.items():
             if self.point in (None, point_id):
                 raise OperationFailed(damage.message, f"name a sound point with --point ID; {_list_hint()}")
-            warnings.append(damage.message)
+            warnings.append(warning("points-unreadable", damage.message, point=point_id))
         if self.point is not None:
             cluster_id = next((point["cluster_id"] for point in points if point["id"] == self.point), None)
             points = [point for point in points if point["cluster_id"] == cluster_id and point["id"] <= self.point]
@@ -197,22 +199,36 @@ class RestoreRequest(NamedTuple):
             raise UsageError(f"{store.url} has backups of {len(newest)} clusters", f"add {choices}")
         return points
 
-    def _names(self, points: Sequence[Point], until_ms: int | None, warnings: list[str]) -> list[str]:
+    def _names(self, points: Sequence[Point], until_ms: int | None, warnings: list[Consequence]) -> list[str]:
         saved = {name for point in points for name in point["topics"]}
         ends = [points.index(point) + 1 for point in around(points, until_ms) if point]
         existing = {name for end in ends for name in existing_topics(points[:end])}
         if self.topics:
-            warnings += require_matches(self.topics, saved, "saved topic", "--topic", _list_hint())
+            doubts = require_matches(self.topics, saved, "saved topic", "--topic", _list_hint())
+            warnings += (warning("pattern-suspect", text) for text in doubts)
         elif absent := sorted(saved - existing):
             warnings.append(
-                f"restored only with --topic, because they did not exist at the time: {join_names(absent, 10)}"
+                warning(
+                    "topics-not-restored",
+                    f"restored only with --topic, because they did not exist at the time: {join_names(absent, 10)}",
+                    topics=absent,
+                )
             )
         if unsaved := matching(sorted(existing - saved), self.topics or ["*"]):
-            warnings.append(f"these topics of the cluster are in no point: {join_names(unsaved, 10)}")
+            warnings.append(
+                warning(
+                    "topics-not-restored",
+                    f"these topics of the cluster are in no point: {join_names(unsaved, 10)}",
+                    topics=unsaved,
+                )
+            )
         names = sorted(matching(saved, self.topics) if self.topics else saved & existing)
-        warnings += [entry.sentence for entry in checked_patterns(self.exclude, saved, "saved topic", "--exclude")]
+        findings = checked_patterns(self.exclude, saved, "saved topic", "--exclude")
+        warnings += (warning("pattern-suspect", finding.sentence) for finding in findings)
         if excluded := matching(names, self.exclude):
-            warnings.append(f"left out by --exclude: {join_names(excluded, 10)}")
+            warnings.append(
+                warning("topics-excluded", f"left out by --exclude: {join_names(excluded, 10)}", topics=excluded)
+            )
             if not (names := sorted(set(names).difference(excluded))):
                 raise NotFound("--exclude leaves no topic to restore", _list_hint())
         if not names:
@@ -267,7 +283,7 @@ class RestoreRequest(NamedTuple):
             yield Grant(tuple(Rule(**acl) for acl in acls))
 
 
-def _stale_schema_warnings(session: Session, points: Sequence[Point], last_used: str) -> Iterator[str]:
+def _stale_schema_warnings(session: Session, points: Sequence[Point], last_used: str) -> Iterator[Consequence]:
     """Yield a warning if the records of another cluster were saved after its schemas, or without any."""
     used = next(point for point in points if point["id"] == last_used)
     with_schemas = [point["id"] for point in points if "schemas" in point["parts"]]
@@ -279,8 +295,11 @@ def _stale_schema_warnings(session: Session, points: Sequence[Point], last_used:
     ):
         saved = f"the last saved schemas are from point {with_schemas[-1]}" if with_schemas else "no point has schemas"
         yield (
-            f"{saved}, so consumers cannot decode records whose schemas were registered later; if the store has the "
-            "registry's topic, restore that topic with --topic NAME --replace while the registry is stopped"
+            warning(
+                "saved-schemas-stale",
+                f"{saved}, so consumers cannot decode records whose schemas were registered later; if the store has "
+                "the registry's topic, restore that topic with --topic NAME --replace while the registry is stopped",
+            )
         )
 
 
@@ -289,19 +308,39 @@ def _may_concern(sentence: str, topic: str) -> bool:
     return not sentence.startswith("topic ") or sentence.split()[1].rstrip(":,;") == topic
 
 
-def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[str]:
+def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[Consequence]:
     name, used = source["topic"], [point for point in points if point["id"] in (source["base"], source["following"])]
     for point in used:
         if problems := [text for text in point["failures"] + point["warnings"] if _may_concern(text, name)]:
-            yield f"when point {point['id']} was made: {join_names(problems, 5)}"
+            yield warning(
+                "backup-gap",
+                f"when point {point['id']} was made: {join_names(problems, 5)}",
+                topic=name,
+                point=point["id"],
+            )
     later = [point for point in points if point["id"] > used[-1]["id"]]
     successor = next((point["id"] for point in later if name in point["topics"]), None)
     if source["until_ms"] is None:
         failures = [text for point in later for text in point["failures"] if text.startswith(f"topic {name} ")]
-        yield from (f"the restore ends at point {source['base']}, because later {text}" for text in failures[-1:])
+        for text in failures[-1:]:
+            message = f"the restore ends at point {source['base']}, because later {text}"
+            yield warning("restore-ends-early", message, topic=name)
     elif successor and not source["following"]:
-        yield f"topic {name} was created again after point {source['base']}; for the new topic, add --point {successor}"
+        yield warning(
+            "namesake-not-restored",
+            f"topic {name} was created again after point {source['base']}; for the new topic, add --point {successor}",
+            topic=name,
+            point=successor,
+        )
     elif not source["following"]:
-        yield f"records after point {source['base']} are in no backup of its topics, so the restore ends there"
+        yield warning(
+            "restore-ends-early",
+            f"records after point {source['base']} are in no backup of its topics, so the restore ends there",
+            topic=name,
+        )
     if not source["base"]:
-        yield f"point {source['following']} is later than --until, and lacks what was compacted or deleted in between"
+        yield warning(
+            "until-inexact",
+            f"point {source['following']} is later than --until, and lacks what was compacted or deleted in between",
+            topic=name,
+        )

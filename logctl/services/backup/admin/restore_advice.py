@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from logctl.admin.changes.config_values import as_integer
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Topic
@@ -71,29 +72,50 @@ def replacement_sentence(topic: Topic, held: Sequence[Range], partition_count: i
 
 def in_place_warnings(
     session: Session, topic: Topic, saved: SavedTopic, final: Mapping[str, str | None]
-) -> Iterator[str]:
+) -> Iterator[Consequence]:
     """Yield how a topic that is filled or replaced differs from the saved topic. `final`: the changes of settings."""
     name, count = topic.name, len(saved["partitions"])
     factor = min(saved["replication_factor"], len(session.cluster.brokers))
     if len(topic.partitions) != count:
         yield (
-            f"topic {name} gets {counted(count, 'partition')} in place of {len(topic.partitions)}: stop all its "
-            "producers first, also idle producers, which would put keys into wrong partitions for up to five minutes"
+            warning(
+                "restore-changes-partitions",
+                f"topic {name} gets {counted(count, 'partition')} in place of {len(topic.partitions)}: stop all its "
+                "producers first, also idle producers, which would put keys into wrong partitions for up to five "
+                "minutes",
+                topic=name,
+                partitions=count,
+            )
         )
     if topic.replication_factor < factor and len(topic.partitions) <= count:
         least = saved["configs"].get("min.insync.replicas")
         commands = str(Command(t"topic alter {name} --replication-factor {factor}"))
         if least and int(least) <= factor:
             commands += f" and {Command(t'config set --topic {name} min.insync.replicas={least}')}"
-        yield f"topic {name} keeps its replication factor {topic.replication_factor}; after the restore, run {commands}"
+        yield warning(
+            "restore-keeps-replicas",
+            f"topic {name} keeps its replication factor {topic.replication_factor}",
+            f"after the restore, run {commands}",
+            topic=name,
+        )
     own = unmarked(topic.configs or {})
     if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:
-        yield f"the saved settings replace {', '.join(lost)} of topic {name}; keep a value with --config NAME=VALUE"
+        yield warning(
+            "restore-changes-settings",
+            f"the saved settings replace {', '.join(lost)} of topic {name}",
+            "keep a value with --config NAME=VALUE",
+            topic=name,
+            lost=lost,
+        )
     if gained := [f"{key}={value}" for key, value in sorted(final.items()) if value not in (None, own.get(key))]:
-        yield f"topic {name} gets the settings {', '.join(gained)}"
+        yield warning(
+            "restore-changes-settings", f"topic {name} gets the settings {', '.join(gained)}", topic=name, gained=gained
+        )
 
 
-def state_file_warnings(session: Session, name: str, configs: Mapping[str, str], partitions: int) -> Iterator[str]:
+def state_file_warnings(
+    session: Session, name: str, configs: Mapping[str, str], partitions: int
+) -> Iterator[Consequence]:
     """Yield warnings if a state file declares other settings, or more partitions. The values may be forged, so they are
     only shown."""
     entry = read_owners(session).of(Resource("topic", name))
@@ -101,8 +123,14 @@ def state_file_warnings(session: Session, name: str, configs: Mapping[str, str],
         return
     if (count := as_integer(entry.values.get("partitions")) or 0) > partitions:
         yield (
-            f"topic {name} gets partitions={partitions}, but the state file of owner {entry.owner} declares {count}: "
-            f"afterwards add --revert-drift topic/{name} to {Command('state apply')} of that owner's files"
+            warning(
+                "restore-drifts",
+                f"topic {name} gets partitions={partitions}, but the state file of owner {entry.owner} declares "
+                f"{count}: afterwards add --revert-drift topic/{name} to {Command('state apply')} of that owner's "
+                "files",
+                topic=name,
+                owner=entry.owner,
+            )
         )
     declared = {key: entry.values.get(key) for key in entry.declared if key not in (EXISTENCE, *COUNTS)}
     if other := {key: value for key, value in declared.items() if not is_same(key, value, configs.get(key), {})}:
@@ -110,7 +138,12 @@ def state_file_warnings(session: Session, name: str, configs: Mapping[str, str],
         wanted = [prose(f"{key}={value}") for key, value in other.items()]
         options = " ".join(f"--config {shell_words.quote(setting)}" for setting in wanted)
         yield (
-            f"topic {name} gets {prose(restored)}, but the state file of owner {entry.owner} declares "
-            f"{', '.join(wanted)}: add {options}, or afterwards add --revert-drift topic/{name} to "
-            f"{Command('state apply')} of that owner's files"
+            warning(
+                "restore-drifts",
+                f"topic {name} gets {prose(restored)}, but the state file of owner {entry.owner} declares "
+                f"{', '.join(wanted)}: add {options}, or afterwards add --revert-drift topic/{name} to "
+                f"{Command('state apply')} of that owner's files",
+                topic=name,
+                owner=entry.owner,
+            )
         )

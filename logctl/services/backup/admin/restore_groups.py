@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.aims import unmet_remains
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Topic
@@ -85,12 +86,17 @@ class RestoreConsumers:
         ]:
             raise _running_consumers(readers)
 
-    def warnings(self, kinds: Mapping[str, str]) -> Iterator[str]:
+    def warnings(self, kinds: Mapping[str, str]) -> Iterator[Consequence]:
         """Yield a warning for the groups that the brokers cannot make wait. `kinds`: the type of each group."""
         if unseen := [name for name, kind in kinds.items() if kind == SHARE or not self._can_wait]:
             yield (
-                f"consumers that wait for topic {self._topic} cannot be seen: keep the consumers of "
-                f"{named_groups(unseen)} stopped until the restore ends, or they {_REPLAY}"
+                warning(
+                    "waiting-consumers-unseen",
+                    f"consumers that wait for topic {self._topic} cannot be seen: keep the consumers of "
+                    f"{named_groups(unseen)} stopped until the restore ends, or they {_REPLAY}",
+                    topic=self._topic,
+                    groups=unseen,
+                )
             )
 
 
@@ -117,7 +123,8 @@ def unmoved_groups(session: Session, topic: str, moved: Collection[str]) -> Iter
     if groups := sorted(topic_readers(session, topic).keys() - moved):
         command = find("group", "reset").advised({"groups": groups, "topic": [topic], "to_earliest": True})
         message = f"{named_groups(groups)} got no offsets in topic {topic}, and may skip records"
-        yield Remains(warning("groups-not-restored", message, f"stop the consumers, and run {command}"))
+        advice = f"stop the consumers, and run {command}"
+        yield Remains(warning("readers-without-offsets", message, advice, topic=topic, groups=groups))
 
 
 def with_readers(topic: SavedTopic, readers: Mapping[str, str]) -> SavedTopic:
@@ -228,4 +235,4 @@ def _refusals(session: Session, topic: Topic, refused: Mapping[str, str], wanted
         reset = find("group", "reset").advised({"groups": groups, "from_file": str(path)})
         message = f"{named_groups(groups)} got no offsets in topic {topic.name}: {reason}"
         advice = f"to continue at the saved offsets, stop the consumers and run {reset}"
-        yield Remains(warning("groups-not-restored", message, advice, topic=topic.name, groups=groups), fails=True)
+        yield unmet_remains(warning("groups-not-restored", message, advice, topic=topic.name, groups=groups), session)

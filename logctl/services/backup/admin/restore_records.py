@@ -17,14 +17,16 @@ from logctl.services.backup.model.store import BackupDamaged, BackupStore
 from logctl.wire.errors import WireError
 from logctl.wire.records import NewRecord, iter_batches, read_header, unchecked_records
 
+BACKUP_DAMAGED: Final = "backup-damaged"
 _READ_AHEAD_THREADS: Final = 2
 
 
+def sound_point_advice() -> str:
+    return f"choose a --point that {Command('backup verify')} does not list"
+
+
 def refuse_damage(damage: BackupDamaged) -> NoReturn:
-    hint = (
-        f"choose a --point that {Command('backup verify')} does not list, or add --skip-damaged to restore the other "
-        "records"
-    )
+    hint = f"{sound_point_advice()}, or add --skip-damaged to restore the other records"
     raise OperationFailed(damage.message, hint)
 
 

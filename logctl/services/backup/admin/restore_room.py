@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.moves.capacities import Brokers, by_file_system
@@ -11,7 +12,7 @@ from logctl.admin.moves.facts import reported_log_dirs, volumes_of
 from logctl.client.admin.log_dirs import BrokerLogDir
 
 
-def room_warnings(session: Session, needed_bytes: int) -> Iterator[str]:
+def room_warnings(session: Session, needed_bytes: int) -> Iterator[Consequence]:
     """Yield a warning if the bytes of all replicas exceed the free space that the brokers report together."""
     if not needed_bytes:
         return
@@ -19,11 +20,12 @@ def room_warnings(session: Session, needed_bytes: int) -> Iterator[str]:
     free = free_bytes(reported_log_dirs(session.cluster, session.deadline, {}), session.cluster.brokers)
     session.deadline.renew()
     if free is not None and needed_bytes > free:
-        yield (
+        message = (
             f"the restore writes up to {size_text(needed_bytes)} with all replicas, but the brokers report "
-            f"{size_text(free)} of free space; a full disk also stops the producers of other topics, so first free "
-            "some space, or restore into another cluster"
+            f"{size_text(free)} of free space; a full disk also stops the producers of other topics"
         )
+        advice = "first free some space, or restore into another cluster"
+        yield warning("restore-fills-disks", message, advice, needed_bytes=needed_bytes, free_bytes=free)
 
 
 def free_bytes(log_dirs: Collection[BrokerLogDir], brokers: Brokers) -> int | None:

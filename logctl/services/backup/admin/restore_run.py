@@ -14,6 +14,7 @@ from contextlib import suppress
 from typing import Final, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.aims import unmet_remains
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import TopicChange
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Remains, RunningAction
@@ -63,7 +64,7 @@ from logctl.services.backup.admin.restore_groups import (
     with_readers,
 )
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
-from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
+from logctl.services.backup.admin.restore_records import BACKUP_DAMAGED, PartitionRecords, refuse_damage
 from logctl.services.backup.admin.restore_settings import SettingsChoice, changes_to, settings_text
 from logctl.services.backup.admin.restore_target import (
     RestoreNote,
@@ -301,9 +302,9 @@ class _TopicRestore:
         yield from groups.remains
         if expired:
             message = f"the retention of topic {self._name} has already deleted up to {counted(expired, 'record')}"
-            yield Remains(warning("restore-expired", message), fails=True)
+            yield unmet_remains(warning("restore-expired", message, topic=self._name), self._session)
         for message in self._skipped:
-            yield Remains(warning("backup-damaged", f"topic {self._name} lacks records: {message}"), fails=True)
+            yield Remains(warning(BACKUP_DAMAGED, f"topic {self._name} lacks records: {message}"), fails=True)
         if not self._skipped:
             RestoreNote(topic).save(
                 finished=self._content.source,
@@ -332,7 +333,7 @@ class _TopicRestore:
         return PartitionRecords(self._store, self._content.selected, number, self._on_damage)
 
     def _on_damage(self, damage: BackupDamaged) -> None:
-        if not self._arguments["skip_damaged"]:
+        if not (self._arguments["skip_damaged"] or BACKUP_DAMAGED in self._session.allowed):
             refuse_damage(damage)
         self._skipped[damage.message] = None
 

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.configs.closing_marker import marker_of, unmarked
@@ -88,7 +89,7 @@ class SettingsChoice:
         self._validates = may_validate(session.cluster, session.deadline)
         self._defaults = self._read_defaults()
         self.raised_from: dict[str, str] = {}
-        self.warnings: list[str] = []
+        self.warnings: list[Consequence] = []
 
     def saved_configs(self, saved: SavedTopic) -> dict[str, str]:
         """Return the topic's saved settings, with those defaults of its source that may differ in this cluster."""
@@ -97,8 +98,12 @@ class SettingsChoice:
         configs = {name: value for name, value in effective if self._defaults.get(name) != value or name in stays}
         if seal := marker_of(saved["configs"]):
             self.warnings.append(
-                f"an earlier release saved the source of topic {self._name} while it was sealed, so the point lacks "
-                f"its {' and '.join(seal.own)}; give the values with --config, or choose an earlier --point"
+                warning(
+                    "saved-while-sealed",
+                    f"an earlier release saved the source of topic {self._name} while it was sealed, so the point "
+                    f"lacks its {' and '.join(seal.own)}; give the values with --config, or choose an earlier --point",
+                    topic=self._name,
+                )
             )
         return configs | unmarked(saved["configs"])
 
@@ -173,15 +178,14 @@ class SettingsChoice:
             return {}
         return {name: values[name] for name in SEAL_SETTINGS if name in values and name not in final}
 
-    def _limit_warning(self, name: str, limit: str, raised: str | None) -> str:
-        sentence = f"{name}={limit} would delete restored records of topic {self._name} at once"
+    def _limit_warning(self, name: str, limit: str, raised: str | None) -> Consequence:
+        message = f"{name}={limit} would delete restored records of topic {self._name} at once"
         if raised is None:
-            return sentence
+            return warning("restored-records-expire", message, topic=self._name, setting=name)
         shown = duration_text(int(raised)) if name == "retention.ms" else size_text(int(raised))
-        return (
-            f"{sentence}, so the topic gets {name}={raised} ({shown}); when the old records may go, run "
-            f"{Command(t'config set --topic {self._name} {name}={limit}')}"
-        )
+        message += f", so the topic gets {name}={raised} ({shown})"
+        advice = f"when the old records may go, run {Command(t'config set --topic {self._name} {name}={limit}')}"
+        return warning("restore-raises-retention", message, advice, topic=self._name, setting=name, value=raised)
 
     def _refusal(self, configs: Mapping[str, str]) -> LogctlError | None:
         """Return the cluster's objection to the request that gives the topic these settings."""
@@ -211,18 +215,20 @@ def check_seal_right(session: Session, name: str) -> None:
         raise denial
 
 
-def comeback_warnings(session: Session, names: Iterable[str]) -> list[str]:
-    """Return a sentence for each existing topic that this cluster would not take back whole after its deletion."""
-    sentences: list[str] = []
+def comeback_warnings(session: Session, names: Iterable[str]) -> list[Consequence]:
+    """Return a warning for each existing topic that this cluster would not take back whole after its deletion."""
+    warnings: list[Consequence] = []
     with suppress(LogctlError):
         wants = SnapshotRequest(tuple(names), configs=True)
         for topic in observe_topics(session.cluster, wants, session.deadline).topics.values():
             with suppress(LogctlError):
-                sentences += _comeback_warnings(session, topic)
-    return sentences
+                warnings += (
+                    warning("comeback-doubtful", text, topic=topic.name) for text in _obstacles(session, topic)
+                )
+    return warnings
 
 
-def _comeback_warnings(session: Session, topic: Topic) -> Iterator[str]:
+def _obstacles(session: Session, topic: Topic) -> Iterator[str]:
     name, own = topic.name, unmarked(topic.configs or {})
     values = unmarked(effective_settings(session.cluster, name, session.deadline))
     facts = _present_facts(session, topic, values)

@@ -8,6 +8,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from logctl.admin.acls.rules import lacks_operation
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
@@ -39,7 +40,7 @@ from logctl.services.backup.admin.restore_advice import (
 )
 from logctl.services.backup.admin.restore_groups import RestoreConsumers, existing_groups, topic_readers
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
-from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
+from logctl.services.backup.admin.restore_records import BACKUP_DAMAGED, PartitionRecords, sound_point_advice
 from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments, final_changes
 from logctl.services.backup.admin.restore_settings import SettingsChoice, check_seal_right, settings_text
 from logctl.services.backup.admin.restore_target import (
@@ -55,7 +56,7 @@ from logctl.services.backup.admin.restore_target import (
 from logctl.services.backup.admin.until_warnings import until_warnings
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.selection import TopicSource
-from logctl.services.backup.model.store import BackupStore
+from logctl.services.backup.model.store import BackupDamaged, BackupStore
 
 
 class TopicOptions(NamedTuple):
@@ -78,13 +79,17 @@ class TopicOptions(NamedTuple):
         }
 
 
-def _other_settings(topic: Topic, final: Mapping[str, str]) -> Iterator[str]:
+def _other_settings(topic: Topic, final: Mapping[str, str]) -> Iterator[Consequence]:
     """Yield a warning if a topic that has all its records may have been left with interim settings."""
     own = (topic.configs or {}).items()
     if other := {name: value for name, value in own if name in RECORD_SETTINGS and final.get(name) != value}:
         yield (
-            f"topic {topic.name} has {settings_text(other)}, unlike the backup; if a stopped restore has left that, "
-            f"correct it with {Command(t'config set --topic {topic.name}')}"
+            warning(
+                "restore-keeps-settings",
+                f"topic {topic.name} has {settings_text(other)}, unlike the backup; if a stopped restore has left "
+                f"that, correct it with {Command(t'config set --topic {topic.name}')}",
+                topic=topic.name,
+            )
         )
 
 
@@ -104,8 +109,10 @@ class TopicPlanner:
         self._content = content_of(store, source, self._name, self._existing, replaces=replaces)
         self.saved = self._content.selected.saved
         self._extents = list(extents_of([self.saved]))
-        self._warnings = list(self._content.selected.warnings)
-        self.left_out: list[str] = []
+        self._warnings = [
+            warning("restore-ends-early", text, topic=self._name) for text in self._content.selected.warnings
+        ]
+        self.left_out: list[Consequence] = []
         self.needed_bytes = 0
         """The size of all replicas that the plan writes; 0 for a restore that only compares or continues."""
         self._ledger = RestoreLedger(session.cluster, store.objects)
@@ -114,7 +121,8 @@ class TopicPlanner:
         """Return the plan. Raises Declined if the name is taken or clients must stop first, and OperationFailed."""
         name, session, existing = self._name, self._session, self._existing
         self._check_objects()
-        self._warnings += until_warnings(self._store, self._content.source, self._content.selected)
+        inexact = until_warnings(self._store, self._content.source, self._content.selected)
+        self._warnings += (warning("until-inexact", text, topic=name) for text in inexact)
         groups = self._restorable({group: saved["type"] for group, saved in self.saved["groups"].items()})
         if existing and self._is_restored(existing, list(groups)):
             self._refuse_trimmed(existing)
@@ -163,7 +171,7 @@ class TopicPlanner:
         summary = (protection.sentence(name, seals=arguments["replace"]),) if is_taken_over or not existing else ()
         if protection.by_brokers:
             return self._plan_of(arguments)._replace(summary=summary)
-        self._warnings += summary  # -y prints no summary
+        self._warnings += (warning("restore-protection", text) for text in summary)  # -y prints no summary
         return self._plan_of(arguments)
 
     def _check_write_right(self) -> None:
@@ -185,8 +193,11 @@ class TopicPlanner:
         self._warnings += consumers.warnings(groups)
         if self._name == self._source["topic"]:
             self._warnings.append(
-                "after the restore, restart the producers that wrote to a topic before its deletion: a running "
-                "librdkafka producer can ignore the new leaders of the topic, so that its records time out"
+                warning(
+                    "producers-need-restart",
+                    "after the restore, restart the producers that wrote to a topic before its deletion: a running "
+                    "librdkafka producer can ignore the new leaders of the topic, so that its records time out",
+                )
             )
         try:
             consumers.check_plan(self._existing, is_copy=self._name != self._source["topic"])
@@ -213,8 +224,9 @@ class TopicPlanner:
         if not before or before["partitions"] <= count:  # a resume must accept that a larger topic is deleted
             changes.insert(0, Change(Resource("topic", name), before, {"partitions": count}))
         step = Step(RESTORE, sentence, arguments, risk, tuple(change.resource for change in changes))
-        warnings, wants = tuple(dict.fromkeys(self._warnings)), SnapshotRequest((name,))
-        return Plan(f"restore topic {name}", tuple(changes), (step,), warnings=warnings, wants=wants)
+        plan = Plan(f"restore topic {name}", tuple(changes), (step,), wants=SnapshotRequest((name,)))
+        plan = plan.with_consequences(self._warnings)
+        return plan.allowing(BACKUP_DAMAGED) if self._options.skip_damaged else plan
 
     def _restorable(self, kinds: Mapping[str, str]) -> dict[str, str]:
         """Return the groups, with their types, whose offsets are to be set and can be set."""
@@ -222,7 +234,10 @@ class TopicPlanner:
             return {}
         session = self._session
         obstacles = group_obstacles(session.cluster, kinds, existing_groups(session, kinds), session.deadline)
-        self.left_out += [f"group {group} is not restored: {reason}" for group, reason in obstacles.items()]
+        self.left_out += [
+            warning("group-not-restorable", f"group {group} is not restored: {reason}", group=group)
+            for group, reason in obstacles.items()
+        ]
         self._warnings += self.left_out
         return {group: kind for group, kind in kinds.items() if group not in obstacles}
 
@@ -230,37 +245,65 @@ class TopicPlanner:
         """Return the groups of the existing topic that get offsets."""
         readers = topic_readers(self._session, self._name)
         if readers and not self._options.with_groups:
-            self._warnings.append(f"with --no-groups, {named_groups(readers)} may skip records of topic {self._name}")
+            self._warnings.append(
+                warning(
+                    "restore-skips-groups",
+                    f"with --no-groups, {named_groups(readers)} may skip records of topic {self._name}",
+                    topic=self._name,
+                    groups=sorted(readers),
+                )
+            )
         elif unsaved := sorted(readers.keys() - self.saved["groups"].keys()):
             self._warnings.append(
-                f"the backup has no offsets of {named_groups(unsaved)}, which will read topic {self._name} "
-                "from its beginning"
+                warning(
+                    "restore-rewinds-groups",
+                    f"the backup has no offsets of {named_groups(unsaved)}, which will read topic {self._name} "
+                    "from its beginning",
+                    topic=self._name,
+                    groups=unsaved,
+                )
             )
         return self._restorable(readers)
 
-    def _group_warnings(self, groups: Collection[str]) -> Iterator[str]:
+    def _group_warnings(self, groups: Collection[str]) -> Iterator[Consequence]:
         if groups and self._existing and self._replaces:
-            yield f"groups go back to their saved offsets, and so read the new records of topic {self._name} again"
+            yield warning(
+                "restore-rewinds-groups",
+                f"groups go back to their saved offsets, and so read the new records of topic {self._name} again",
+                topic=self._name,
+                groups=sorted(groups),
+            )
         if self._name != self._source["topic"] and (live := existing_groups(self._session, groups)):
             yield (
-                f"{named_groups(live)} will also have offsets in the copy {self._name}, whose unread records then "
-                "count as lag; add --no-groups unless the consumers are to move to the copy"
+                warning(
+                    "copy-counts-as-lag",
+                    f"{named_groups(live)} will also have offsets in the copy {self._name}, whose unread records then "
+                    "count as lag; add --no-groups unless the consumers are to move to the copy",
+                    topic=self._name,
+                    groups=sorted(live),
+                )
             )
 
-    def _rules_warnings(self) -> Iterator[str]:
+    def _rules_warnings(self) -> Iterator[Consequence]:
         """Yield a warning for the rules of another cluster, which bind only that cluster."""
         if self._name != RULES_TOPIC:
             return
         point_id, (points, _) = self._source["base"] or self._source["following"], self._store.points()
         if any(point["id"] == point_id and point["cluster_id"] != self._session.cluster.cluster_id for point in points):
             command = Command("audit share --rules FILE")
-            yield f"the restored rules of another cluster are inactive here; publish them with {command}"
+            yield warning(
+                "rules-inactive",
+                "the restored rules of another cluster are inactive here",
+                f"publish them with {command}",
+            )
 
     def _check_objects(self) -> None:
         for damage in self._store.absent(self._extents).values():
-            if not self._options.skip_damaged:
-                refuse_damage(damage)
-            self._warnings.append(f"skipped: {damage.message}")
+            self._warn_of_damage(damage)
+
+    def _warn_of_damage(self, damage: BackupDamaged) -> None:
+        message = f"topic {self._name} would lack records: {damage.message}"
+        self._warnings.append(warning(BACKUP_DAMAGED, message, sound_point_advice(), topic=self._name, key=damage.key))
 
     def _is_restored(self, topic: Topic, groups: list[str]) -> bool:
         """Return whether this restore has finished. The newest point may by now be a backup of its unchanged result."""
@@ -309,8 +352,7 @@ class TopicPlanner:
                 f"topic {topic.name} already exists with replication factor {topic.replication_factor}",
                 f"first run {Command(t'topic alter {topic.name} --replication-factor {factor}')}",
             )
-        on_damage = (lambda damage: None) if self._options.skip_damaged else refuse_damage
-        records_of = partial(PartitionRecords, self._store, content.selected, on_damage=on_damage)
+        records_of = partial(PartitionRecords, self._store, content.selected, on_damage=self._warn_of_damage)
         check = TargetCheck(self._session, topic, records_of, content.start_offsets)
         state = check.state(content.partition_count, self._ledger, protection)
         if state is TargetState.USED and not self._replaces:
@@ -319,7 +361,11 @@ class TopicPlanner:
             self._refuse_other_settings(topic)
             unless = ", unless they differ" if self._replaces else ""
             self._warnings.append(
-                f"topic {topic.name} exists: it keeps its settings, and its records are only compared{unless}"
+                warning(
+                    "restore-only-compares",
+                    f"topic {topic.name} exists: it keeps its settings, and its records are only compared{unless}",
+                    topic=topic.name,
+                )
             )
         self._session.deadline.renew()
         return state
@@ -348,7 +394,11 @@ class TopicPlanner:
         if factor < saved["replication_factor"]:
             if not kept:
                 self._warnings.append(
-                    f"restored topics get replication factor {factor} in place of {saved['replication_factor']}"
+                    warning(
+                        "restore-lowers-replicas",
+                        f"restored topics get replication factor {factor} in place of {saved['replication_factor']}",
+                        replication_factor=factor,
+                    )
                 )
             if int(configs.get("min.insync.replicas", 0)) > factor:
                 configs["min.insync.replicas"] = str(factor)

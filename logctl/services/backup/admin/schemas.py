@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.services import find_service
@@ -82,7 +83,7 @@ def _import_plan(session: Session, export: RegistryExport, *, is_source: bool) -
         message = "the backup has schemas, and no schema registry is known for this cluster"
         raise UsageError(message, f"add --registry URL, or {_WITHOUT}")
     existing = set(registry_of(session).subjects(deleted=True))
-    warnings: list[str] = []
+    warnings: list[Consequence] = []
     export = export._replace(subjects=_fitted(session, export.subjects, existing, warnings, is_source=is_source))
     folder = export_path(str(state_home() / "restores" / f"schemas-{export.digest()}"))
     make_private_folder(folder)
@@ -96,11 +97,16 @@ def _import_plan(session: Session, export: RegistryExport, *, is_source: bool) -
         )
         raise OperationFailed(error.message, hint + _WITHOUT) from None
     plan = operation.plan(observe(session, operation.wants()))
-    return plan._replace(warnings=(*warnings, *plan.warnings), notes=plan.notes if plan.steps else ())
+    return plan._replace(consequences=(*warnings, *plan.consequences), notes=plan.notes if plan.steps else ())
 
 
 def _fitted(
-    session: Session, subjects: Sequence[ExportedSubject], existing: set[str], warnings: list[str], *, is_source: bool
+    session: Session,
+    subjects: Sequence[ExportedSubject],
+    existing: set[str],
+    warnings: list[Consequence],
+    *,
+    is_source: bool,
 ) -> list[ExportedSubject]:
     """Return the subjects such that a registry in use keeps their settings and soft deletions. A version that the
     source's subject has lost since is soft-deleted, unless a schema refers to it: its id then decodes records, but no
@@ -118,13 +124,24 @@ def _fitted(
         if is_source and states and (hidden := {number for number in newer if (name, number) not in referenced}):
             deleted |= hidden
             warnings.append(
-                f"subject {name} no longer has version {join_names(sorted(hidden))}, which is imported as "
-                f"soft-deleted: records can be decoded, and the subject's latest version stays"
+                warning(
+                    "schema-restored-deleted",
+                    f"subject {name} no longer has version {join_names(sorted(hidden))}, which is imported as "
+                    f"soft-deleted: records can be decoded, and the subject's latest version stays",
+                    subject=name,
+                    versions=sorted(hidden),
+                )
             )
         if newer - deleted and (states or (is_source and existing)):
             warnings.append(
-                f"version {max(newer - deleted)}, which the registry lacks or has deleted, becomes the latest version "
-                f"of subject {name}; --no-schemas leaves the registry as it is"
+                warning(
+                    "schema-becomes-latest",
+                    f"version {max(newer - deleted)}, which the registry lacks or has deleted, becomes the latest "
+                    f"version of subject {name}",
+                    "--no-schemas leaves the registry as it is",
+                    subject=name,
+                    version=max(newer - deleted),
+                )
             )
         is_in_use = name in existing or (existing and not numbers)
         settings = dict.fromkeys(subject.settings) if is_in_use else subject.settings

@@ -6,6 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.listings.wording import counted
 from logctl.common.advice import Command
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
@@ -75,7 +76,7 @@ def namesake_warnings(
     source: TopicSource,
     command: ReplaceCommand,
     kept_id: str | None = None,
-) -> Iterator[str]:
+) -> Iterator[Consequence]:
     """Yield a warning for each other saved topic of the source's name whose records the restore leaves out.
     `kept_id`: the existing topic whose records --replace keeps."""
     name = source["topic"]
@@ -91,13 +92,25 @@ def namesake_warnings(
             continue
         advice = f"if you need that topic, run {command(whole_topic(point['id'], name))}"
         if name in point["unfinished"]:
-            yield f"the store also has an unfinished restore of topic {name}; {advice}"
+            yield warning(
+                "namesake-not-restored",
+                f"the store also has an unfinished restore of topic {name}",
+                advice,
+                topic=name,
+                point=point["id"],
+            )
             continue
         ours, other = ("later", "earlier") if point["id"] < taken["id"] else ("earlier", "later")
         yield (
-            f"topic {name} was deleted and created again: the backup of the {ours} topic ({_size(store, taken, name)}) "
-            f"is restored, not that of the {other} topic ({_size(store, point, name)})"
-            + (f"; {advice}{order}" if other == "earlier" else f", which is in point {point['id']}")
+            warning(
+                "namesake-not-restored",
+                f"topic {name} was deleted and created again: the backup of the {ours} topic "
+                f"({_size(store, taken, name)}) is restored, not that of the {other} topic "
+                f"({_size(store, point, name)})"
+                + (f"; {advice}{order}" if other == "earlier" else f", which is in point {point['id']}"),
+                topic=name,
+                point=point["id"],
+            )
         )
         if other == "earlier":
             order = " after the previous command, to keep the records in order"

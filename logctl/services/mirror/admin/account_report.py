@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
@@ -156,30 +157,46 @@ def account_lines(account: SourceAccount, all_items: str | None) -> list[str]:
     return [f"{heading}:", *(f"  {line}" for line in lines)]
 
 
-def account_warnings(account: SourceAccount, warned_acls: Collection[str] = ()) -> list[str]:
+def account_warnings(account: SourceAccount, warned_acls: Collection[str] = ()) -> list[Consequence]:
     """What a failover leaves although no --leave names it: the groups that read mirrored topics and are excluded, the
     topics and groups that cannot be listed, records deleted on the target, narrowed ACLs and differing values.
     `warned_acls` have a warning of their own."""
-    warnings = [
+    unlisted = [
         f"the source cluster may have further {_NOUNS[kind]}s: {account.unlisted[kind]}"
         for kind in (AccountKind.TOPIC, AccountKind.GROUP)
         if kind in account.unlisted
     ]
-    warnings += unseen_deny_warnings(account)
+    warnings = [warning("source-unlisted", text) for text in (*unlisted, *unseen_deny_warnings(account))]
     if topics := account.with_deletions():
-        warnings.append(deletion_sentence(topics))
+        warnings.append(
+            warning("copies-lack-deleted", deletion_sentence(topics), topics=[item.name for item in topics])
+        )
     excluded = (item for item in account.items if item.reason is AccountReason.RULE and not item.other_mirror)
     if groups := [item for item in excluded if item.reads_mirrored_topics]:
         warnings.append(
-            f"offsets in mirrored topics are not moved for {named_items(groups)} ({groups[0].detail}); on the target "
-            "cluster, such a group starts as its auto.offset.reset says"
+            warning(
+                "groups-excluded",
+                f"offsets in mirrored topics are not moved for {named_items(groups)} ({groups[0].detail}); on the "
+                "target cluster, such a group starts as its auto.offset.reset says",
+                groups=[item.name for item in groups],
+            )
         )
     unwarned = (item for item in account.items if item.name not in warned_acls)
     if narrowed := [item for item in unwarned if item.reason is AccountReason.NARROWED]:
-        warnings.append(f"{named_items(narrowed)}: {'; '.join(explanation(narrowed[0]))}")
+        warnings.append(
+            warning(
+                "acls-narrowed",
+                f"{named_items(narrowed)}: {'; '.join(explanation(narrowed[0]))}",
+                acls=[item.name for item in narrowed],
+            )
+        )
     if differing := [item for item in account.items if item.reason is AccountReason.DIFFERS]:
         warnings.append(
-            f"the clusters differ in {named_items(differing)}; {Command('mirror account -o wide')} has the values"
+            warning(
+                "clusters-differ",
+                f"the clusters differ in {named_items(differing)}; {Command('mirror account -o wide')} has the values",
+                settings=[item.name for item in differing],
+            )
         )
     return warnings
 

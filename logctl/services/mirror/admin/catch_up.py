@@ -55,14 +55,15 @@ class FailoverRefused(OperationFailed):
 
 
 class CatchUpState(NamedTuple):
-    """`pending`: why the failover has to wait, with a `hint`; empty if it need not. `lag`: in offsets."""
+    """`pending`: why the failover has to wait, with a `hint`; empty if it need not. `lag`: in offsets.
+    `deleted_topics`: the mirrored topics that the source no longer has."""
 
     pending: str
     hint: str
     lag: int
     current_partitions: int
     partitions: int
-    warnings: list[str]
+    deleted_topics: list[str]
 
 
 class CatchUp:
@@ -126,8 +127,6 @@ class CatchUp:
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
             pending = f"partition {place_text(behind)} has records that are not copied to the target cluster"
             hint = f"run {Command('mirror status')} to see the mirror's lag"
-        deleted = sorted(logs.deleted)
-        warnings = [f"topic {one} was deleted on the source cluster; its copy may be incomplete" for one in deleted]
         has_records = not pending
         if has_records and not is_fenced and mirror.definition.copies_schemas:
             pending = self._check_schemas({topic for topic, _ in logs.bounds}, control, deadline)
@@ -145,7 +144,7 @@ class CatchUp:
             pending = f"an open transaction on the source cluster has pending offsets of {named_groups(groups)}"
             hint = f"end the open transaction; {Command('txn list', on=source)} shows it"
         lag = sum(end - start for start, end in spans.values())
-        return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), warnings)
+        return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), sorted(logs.deleted))
 
     def refusal(self, reason: str, hint: str) -> FailoverRefused:
         return FailoverRefused(f"cannot fail over mirror {self._mirror.name}: {reason}", hint)

@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Literal, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
@@ -61,9 +62,9 @@ class DeleteMirror(NamedTuple):
         step = Step(delete_mirror.name, sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         # An interrupted deletion leaves the control topic, which is deleted last.
         before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
-        warnings = (_consequence(cluster, name, session.deadline),)
+        loss = warning("mirror-state-deleted", _loss_sentence(cluster, name, session.deadline), mirror=name)
         changes = (Change(resource, before, None),)
-        deletion = Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
+        deletion = Plan(title, changes, (step,), consequences=(loss,), wants=SnapshotRequest(resources=(resource,)))
         return PlannedMirrorChange(irreversible_plan(title, [*self._held_back_plans(session), deletion]))
 
     def _held_back_plans(self, session: Session) -> list[Plan]:
@@ -88,7 +89,7 @@ class DeleteMirror(NamedTuple):
             return []
 
 
-def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
+def _loss_sentence(cluster: Cluster, name: str, deadline: Deadline) -> str:
     try:
         stage = failover_stage(read_control(cluster, name, deadline))
     except OperationFailed as error:

@@ -6,9 +6,11 @@ about every resource of the plan, so nothing else is done if that step fails.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.acls.rules import rule_of
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -112,11 +114,11 @@ class FailOverMirror(NamedTuple):
         account, left = self._decided_account(session, mirror, reading)
         warnings = _loss_warnings(session, mirror, account) if source is None else []
         warnings += account_warnings(account, {str(rule_of(acl)) for acl in narrowed_acls(mirror.control)})
-        warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
+        warnings += [warning("unknown", f"{subject}: {error.message}") for subject, error in groups.failures.items()]
         if reading is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups, is_copied=False)
             catch_up = CatchUp(reading, session, mirror)
-            warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control, with_groups=False)]
+            warnings += _problem_warnings(mirror, catch_up.check(deadline).deleted_topics)
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
                 raise catch_up.refusal(changed, follow_hint(name))
             mirror = read_mirror(target, name, deadline)
@@ -124,15 +126,15 @@ class FailOverMirror(NamedTuple):
             from logctl.services.mirror.admin.record_schemas import schema_warnings
 
             warnings += schema_warnings(session, reading, mirror, account.mirrored_topics())
-        warnings += [*waiting_lines(mirror.control), *acl_warnings(source, target, mirror, deadline)]
-        warnings += _uncopied_warnings(mirror, account)
+        warnings += (warning("source-settings-wait", line) for line in waiting_lines(mirror.control))
+        warnings += [*acl_warnings(source, target, mirror, deadline), *_uncopied_warnings(mirror, account)]
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
         stopping["left"] = leave_labels(left)
         stopping["diff"] = account_lines(account, f"`mirror account {name}`")
         stops = () if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
         plans = [
-            Plan("", steps=stops, warnings=tuple(warnings)),
+            Plan("", steps=stops, consequences=tuple(warnings)),
             decision_plan(name, () if stops else left - left_items(mirror.control)),
             _groups_plan(mirror, groups, arguments),
             *handover_plans(session, source, mirror, groups),
@@ -207,30 +209,49 @@ def _completion_plan(name: str, stage: FailoverStage) -> Plan:
     return Plan("", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
-def _uncopied_warnings(mirror: FoundMirror, account: SourceAccount) -> list[str]:
+def _problem_warnings(mirror: FoundMirror, deleted_topics: list[str]) -> Iterator[Consequence]:
+    for topic in deleted_topics:
+        message = f"topic {topic} was deleted on the source cluster; its copy may be incomplete"
+        yield warning("source-topic-deleted", message, topic=topic)
+    yield from (warning("mirror-problem", text) for text in mirror_problems(mirror.control, with_groups=False))
+
+
+def _uncopied_warnings(mirror: FoundMirror, account: SourceAccount) -> list[Consequence]:
     """Name the items that the failover cannot wait for, because of the mirror's release or its rights."""
     kinds = AccountKind.ACL, AccountKind.SUBJECT, AccountKind.SETTING
     lacking = [item for item in account.items if item.kind in kinds and item.reason is AccountReason.NOT_YET]
     extras = [item for item in lacking if item.kind is not AccountKind.ACL]
     if extras and has_denied_extras(mirror.control.instances.values(), now_ms()):
         return [
-            f"the mirror has not copied {named_items(extras)}: the target's registry has denied some of its writes; "
-            "set these items up on the target"
+            warning(
+                "items-not-copied",
+                f"the mirror has not copied {named_items(extras)}: the target's registry has denied some of its "
+                "writes; set these items up on the target",
+            )
         ]
     if not lacking or not copies_as_0_4(mirror.control.instances.values(), now_ms()):
         return []
     return [
-        f"the mirror has not copied {named_items(lacking)}: its release leaves out transactional ids, the subjects of "
-        "other topics and most settings of the registry; restart `logctl mirror run` with this release before the "
-        "failover, or set these items up on the target"
+        warning(
+            "items-not-copied",
+            f"the mirror has not copied {named_items(lacking)}: its release leaves out transactional ids, the subjects "
+            "of other topics and most settings of the registry; restart `logctl mirror run` with this release before "
+            "the failover, or set these items up on the target",
+        )
     ]
 
 
-def _loss_warnings(session: Session, mirror: FoundMirror, account: SourceAccount) -> list[str]:
-    warnings = reported_losses(session, mirror, account)
+def _loss_warnings(session: Session, mirror: FoundMirror, account: SourceAccount) -> list[Consequence]:
+    warnings = [warning("uncopied-records-lost", text) for text in reported_losses(session, mirror, account)]
     running = running_statuses(mirror.control)
     if running and not any(status.away for status in running):
-        warnings.append("the mirror still reaches the source cluster; leave out --source-lost to lose no records")
+        warnings.append(
+            warning(
+                "source-still-reached",
+                "the mirror still reaches the source cluster",
+                "leave out --source-lost to lose no records",
+            )
+        )
     return warnings
 
 
@@ -244,12 +265,18 @@ def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: FailoverArg
         + (f"; {group_loss(found, mirror.control).sentence()}" if arguments["source_lost"] else "")
         for group, found in moved.items()
     ]
-    warnings = tuple(sentence for group, found in pending.items() for sentence in group_exceptions(group, found))
+    warnings = tuple(
+        warning("group-moves-inexactly", sentence, group=group)
+        for group, found in pending.items()
+        for sentence in group_exceptions(group, found)
+    )
     step = Step(
         "mirror.move_groups",
         f"commit the translated offsets of {counted(len(moved), 'group')} on the target cluster",
-        MoveGroupsArguments({**arguments, "groups": list(moved), "diff": lines, "warned": list(warnings)}),
+        MoveGroupsArguments(
+            {**arguments, "groups": list(moved), "diff": lines, "warned": [entry.message for entry in warnings]}
+        ),
         about=resources or (failover_resource(mirror.name),),
     )
     changes = tuple(Change(resource, None, {}) for resource in resources)
-    return Plan("", changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=resources))
+    return Plan("", changes, (step,), consequences=warnings, wants=SnapshotRequest(resources=resources))

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
@@ -51,28 +52,41 @@ def handover_plans(session: Session, source: Cluster | None, mirror: FoundMirror
     changes, warnings = _settings_changes(wanted, present)
     if unjoined is None:
         warnings.append(
-            "any settings of groups without offsets are not copied, because the source cluster does not list them; "
-            "that needs Apache Kafka 4.1 or later, and DescribeConfigs on the cluster"
+            warning(
+                "group-settings-left",
+                "any settings of groups without offsets are not copied, because the source cluster does not list them; "
+                "that needs Apache Kafka 4.1 or later, and DescribeConfigs on the cluster",
+            )
         )
     for group, reason in _refusals(target, changes, deadline).items():
         warnings.append(
-            f"the settings of group {group} are not copied ({_settings_text(changes.pop(group))}): {reason}"
+            warning(
+                "group-settings-left",
+                f"the settings of group {group} are not copied ({_settings_text(changes.pop(group))}): {reason}",
+                groups=[group],
+            )
         )
     effective = {group: (present.get(group) or {}) | changes.get(group, {}) for group in names | changes.keys()}
     warnings += share_warnings(entries, effective)
     streams = {entry.group for entry in entries if entry.kind == STREAMS}
     if streams and not serves_groups(target, STREAMS, deadline):
         warnings.append(
-            "the target cluster serves no streams groups, which need streams.version=1, "
-            "on logctl nodes or on Apache Kafka 4.2 or later; "
-            f"set group.protocol=classic in the applications of {named_groups(streams)}, which then continue at the "
-            "moved offsets"
+            warning(
+                "streams-groups-unserved",
+                "the target cluster serves no streams groups, which need streams.version=1, "
+                "on logctl nodes or on Apache Kafka 4.2 or later; "
+                f"set group.protocol=classic in the applications of {named_groups(streams)}, which then continue at "
+                "the moved offsets",
+                groups=sorted(streams),
+            )
         )
     operations = [ChangeSettings(Entity("group", group), values) for group, values in sorted(changes.items())]
-    return [Plan("", warnings=tuple(warnings)), *planned_operations(session, operations)]
+    return [Plan("", consequences=tuple(warnings)), *planned_operations(session, operations)]
 
 
-def _settings_changes(wanted: SettingsByGroup, present: SettingsByGroup) -> tuple[dict[str, dict[str, str]], list[str]]:
+def _settings_changes(
+    wanted: SettingsByGroup, present: SettingsByGroup
+) -> tuple[dict[str, dict[str, str]], list[Consequence]]:
     """The settings to set by group, and a warning for the other settings. A value that is set on the target stays."""
     changes, warnings, unread = {}, [], []
     for group, values in sorted(wanted.items()):
@@ -81,19 +95,33 @@ def _settings_changes(wanted: SettingsByGroup, present: SettingsByGroup) -> tupl
             unread.append(group)
         elif own is None:
             reason = "the group's settings on the target cluster cannot be read"
-            warnings.append(f"the settings of group {group} are not copied ({_settings_text(values)}): {reason}")
+            warnings.append(
+                warning(
+                    "group-settings-left",
+                    f"the settings of group {group} are not copied ({_settings_text(values)}): {reason}",
+                    groups=[group],
+                )
+            )
         else:
             if new := {name: value for name, value in values.items() if name not in own}:
                 changes[group] = new
             if kept := {name: value for name, value in values.items() if own.get(name, value) != value}:
                 warnings.append(
-                    f"group {group} keeps its own values on the target cluster; on the source cluster it has "
-                    f"{_settings_text(kept)}"
+                    warning(
+                        "group-settings-left",
+                        f"group {group} keeps its own values on the target cluster; on the source cluster it has "
+                        f"{_settings_text(kept)}",
+                        groups=[group],
+                    )
                 )
     if unread:
         warnings.append(
-            f"any settings of {named_groups(unread)} are not copied, because they cannot be read on the source "
-            "cluster; reading them needs DescribeConfigs on the groups"
+            warning(
+                "group-settings-left",
+                f"any settings of {named_groups(unread)} are not copied, because they cannot be read on the source "
+                "cluster; reading them needs DescribeConfigs on the groups",
+                groups=unread,
+            )
         )
     return changes, warnings
 
@@ -112,7 +140,9 @@ def _settings_text(values: Mapping[str, str]) -> str:
     return ", ".join(f"{name}={value}" for name, value in sorted(values.items()))
 
 
-def share_warnings(entries: Collection[GroupTranslation], settings: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+def share_warnings(
+    entries: Collection[GroupTranslation], settings: Mapping[str, Mapping[str, str]]
+) -> Iterator[Consequence]:
     """`settings`: by group, its own settings on the target after the failover."""
     shares = by_group(entry for entry in entries if entry.kind == SHARE)
     for group, partitions in sorted(shares.items()):
@@ -123,23 +153,41 @@ def share_warnings(entries: Collection[GroupTranslation], settings: Mapping[str,
                 if None in counts
                 else f"up to {counted(sum(filter(None, counts)), 'record')}"
             )
-            yield f"share group {group} has acknowledged {records} beyond its start offsets, which are delivered again"
+            yield warning(
+                "share-records-repeated",
+                f"share group {group} has acknowledged {records} beyond its start offsets, which are delivered again",
+                group=group,
+            )
         unread = [entry for entry in partitions if entry.source_offset < 0]
         if tried := [place_text(entry.target_partition) for entry in unread if entry.target is not None]:
             yield (
-                f"share group {group} has a start offset for {join_names(sorted(tried))} only on the target "
-                f"cluster, and continues from there; to discard that offset, delete the group there before the failover"
+                warning(
+                    "share-start-differs",
+                    f"share group {group} has a start offset for {join_names(sorted(tried))} only on the target "
+                    "cluster, and continues from there; to discard that offset, delete the group there before the "
+                    "failover",
+                    group=group,
+                )
             )
         if unstarted := [place_text(entry.target_partition) for entry in unread if entry.target is None]:
             reset = settings[group].get("share.auto.offset.reset", "latest")
             yield (
-                f"share group {group} has no start offset for {join_names(sorted(unstarted))}, so it starts there by "
-                f"share.auto.offset.reset={reset}"
+                warning(
+                    "share-start-differs",
+                    f"share group {group} has no start offset for {join_names(sorted(unstarted))}, so it starts there "
+                    f"by share.auto.offset.reset={reset}",
+                    group=group,
+                )
             )
     configured = {group for group, values in settings.items() if any(name.startswith("share.") for name in values)}
     groups = configured.union(shares)
     if uncommitted := {group for group in groups if settings[group].get("share.isolation.level") != "read_committed"}:
         yield (
-            f"share {named_groups(uncommitted)} would also get the mirror's aborted attempts on the target cluster; "
-            f"prevent that with {Command('config set --group GROUP share.isolation.level=read_committed')}"
+            warning(
+                "share-reads-aborted",
+                f"share {named_groups(uncommitted)} would also get the mirror's aborted attempts on the target "
+                "cluster; prevent that with "
+                f"{Command('config set --group GROUP share.isolation.level=read_committed')}",
+                groups=sorted(uncommitted),
+            )
         )

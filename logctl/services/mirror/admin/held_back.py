@@ -8,6 +8,7 @@ from typing import Final
 
 from logctl.admin.acls.acls import Grant, RevokeRules
 from logctl.admin.acls.rules import rule_of
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Operation, Plan, Step
 from logctl.admin.changes.snapshot import merged, observe
 from logctl.admin.configs.changes import ChangeSettings
@@ -103,7 +104,7 @@ def not_followed(
     return f"the mirror has not copied the latest changes of {' and '.join(changed)}" if changed else ""
 
 
-def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[str]:
+def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[Consequence]:
     """The ACLs that may surprise an operator after the failover."""
     _, definition, control = mirror
     if not definition.copies_acls:
@@ -111,38 +112,59 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
     warnings = []
     if denied := denied_writes(failover_acls(control)):
         warnings.append(
-            "the target cluster gets these ACLs of the source cluster, which keep producers from writing: "
-            f"{_named(denied)}; if an ACL only served to stop writes to the source, remove it on the target with "
-            f"{Command('acl revoke')} after the failover"
+            warning(
+                "acls-deny-writes",
+                "the target cluster gets these ACLs of the source cluster, which keep producers from writing: "
+                f"{_named(denied)}; if an ACL only served to stop writes to the source, remove it on the target with "
+                f"{Command('acl revoke')} after the failover",
+                acls=_rules(denied),
+            )
         )
     if left_out := sorted(filter(is_transactional, narrowed_acls(control))):
         warnings.append(
-            f"these ACLs are left out, because they may cover the target's own transactional ids: {_named(left_out)}; "
-            f"before transactional producers start, grant their ids with {Command('acl grant')} on the target"
+            warning(
+                "acls-narrowed",
+                "these ACLs are left out, because they may cover the target's own transactional ids: "
+                f"{_named(left_out)}; before transactional producers start, grant their ids with "
+                f"{Command('acl grant')} on the target",
+                acls=_rules(left_out),
+            )
         )
     if narrowed := {acl: topic for acl, topic in narrowed_acls(control).items() if not is_transactional(acl)}:
         patterns = [f"{rule_of(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
         warnings.append(
-            "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on "
-            f"the target: {join_names(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
-            f"{Command('acl grant')} on the target"
+            warning(
+                "acls-narrowed",
+                "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on "
+                f"the target: {join_names(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
+                f"{Command('acl grant')} on the target",
+                acls=_rules(sorted(narrowed)),
+            )
         )
     if opened := _opened_topics(target, mirror, deadline):
-        warnings.append(
-            f"the added ACLs also cover these topics of the target, which are no copies: {join_names(opened, 10)}; to "
-            "narrow the ACLs, run the mirror again before the failover, as a user who may describe these topics"
-        )
+        message = f"the added ACLs also cover these topics of the target, which are no copies: {join_names(opened, 10)}"
+        advice = "to narrow the ACLs, run the mirror again before the failover, as a user who may describe these topics"
+        warnings.append(warning("failover-opens-topics", message, advice, topics=opened))
     if doubtful := possible_substitutes(control):
         warnings.append(
-            f"these ACLs stay, although an earlier release may have derived them from wider ACLs: {_named(doubtful)}; "
-            f"after the failover, remove those that the source lacks with {Command('acl revoke')} on the target"
+            warning(
+                "target-acls-stay",
+                "these ACLs stay, although an earlier release may have derived them from wider ACLs: "
+                f"{_named(doubtful)}; after the failover, remove those that the source lacks with "
+                f"{Command('acl revoke')} on the target",
+                acls=_rules(doubtful),
+            )
         )
     if source is not None and definition.reverses is not None:
         topics = plan_topics(source, target, definition, deadline, control)
         if surplus := surplus_acls(source, target, topics, control, deadline):
             warnings.append(
-                f"the target cluster's ACLs grant rights that the source cluster's do not: {_named(surplus)}; if a "
-                f"right was revoked since the last failover, remove it on the target with {Command('acl revoke')}"
+                warning(
+                    "target-acls-stay",
+                    f"the target cluster's ACLs grant rights that the source cluster's do not: {_named(surplus)}; if a "
+                    f"right was revoked since the last failover, remove it on the target with {Command('acl revoke')}",
+                    acls=_rules(surplus),
+                )
             )
     return warnings
 
@@ -160,8 +182,12 @@ def _opened_topics(target: Cluster, mirror: FoundMirror, deadline: Deadline) -> 
     )
 
 
+def _rules(acls: Iterable[AccessControlEntry]) -> list[str]:
+    return [str(rule_of(acl)) for acl in acls]
+
+
 def _named(acls: Iterable[AccessControlEntry]) -> str:
-    return join_names(map(rule_of, acls), _MAX_NAMED_ACLS)
+    return join_names(_rules(acls), _MAX_NAMED_ACLS)
 
 
 def planned_operations(session: Session, operations: Sequence[Operation]) -> list[Plan]:
@@ -180,7 +206,7 @@ def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) 
         alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
     operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
     return [
-        plan._replace(steps=(_release_step(plan),), notes=(), warnings=())
+        plan._replace(steps=(_release_step(plan),), notes=(), consequences=())
         for plan in planned_operations(session, operations)
     ]
 

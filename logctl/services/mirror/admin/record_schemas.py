@@ -14,6 +14,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
@@ -211,13 +212,15 @@ def compares_registries(session: Session, reading: Session | None, mirror: Found
 # -- the failover ------------------------------------------------------------------------------------------------------
 
 
-def schema_warnings(session: Session, reading: Session | None, mirror: FoundMirror, topics: set[str]) -> list[str]:
+def schema_warnings(
+    session: Session, reading: Session | None, mirror: FoundMirror, topics: set[str]
+) -> list[Consequence]:
     """Return a failover's warnings about the schemas. `reading` is None if the source is lost. `topics`: the
     mirrored topics that the account names. Raises FailoverRefused if a mirror without --schemas has copied records
     whose ids are other schemas on the target. With --schemas only an excluded subject has such ids, by the operator's
     choice."""
     copies_schemas = mirror.definition.copies_schemas
-    warnings = [_last_check_sentence(mirror)] if reading is None and copies_schemas else []
+    warnings = [warning("schemas-in-doubt", _last_check_sentence(mirror))] if reading is None and copies_schemas else []
     try:
         if not compares_registries(session, reading, mirror):
             return []
@@ -229,13 +232,19 @@ def schema_warnings(session: Session, reading: Session | None, mirror: FoundMirr
         else:
             source, target = mirror_registries(reading, session, session.deadline)
             if copies_schemas:
-                warnings += shared_ids_warnings(source, target, session.cluster.cluster_id or "")
-                warnings += wanted_subjects(source, target, mirror.definition, topics).warnings
+                shared = shared_ids_warnings(source, target, session.cluster.cluster_id or "")
+                warnings += (warning("schema-ids-unreserved", text) for text in shared)
+                differences = wanted_subjects(source, target, mirror.definition, topics).warnings
+                warnings += (warning("subjects-differ", text) for text in differences)
             warnings += _with_source(reading, SchemaIdCheck(source, target), topics, mirror)
     except Cancelled, FailoverRefused:
         raise
     except LogctlError as error:
-        warnings.append(f"it is unknown whether the target's registry has the records' schema ids: {error.message}")
+        warnings.append(
+            warning(
+                "unknown", f"it is unknown whether the target's registry has the records' schema ids: {error.message}"
+            )
+        )
     session.deadline.renew()
     return warnings
 
@@ -246,7 +255,9 @@ def _last_check_sentence(mirror: FoundMirror) -> str:
     return f"the mirror last compared the schema registries {when}; schemas that are newer are not copied"
 
 
-def _with_source(reading: Session, check: SchemaIdCheck, topics: Collection[str], mirror: FoundMirror) -> list[str]:
+def _with_source(
+    reading: Session, check: SchemaIdCheck, topics: Collection[str], mirror: FoundMirror
+) -> list[Consequence]:
     """The sample is the source's, because the newest records may not be copied yet."""
     if not check.suspects:
         return []
@@ -263,10 +274,15 @@ def _with_source(reading: Session, check: SchemaIdCheck, topics: Collection[str]
         )
     affected = {use.topic for use in uses if use.id in unresolved.missing or use.id in unresolved.different}
     problem = f"{_newest_records(affected)} cannot be decoded on the target"
-    return warnings + [f"{problem}: {sentence}" for sentence in unresolved.sentences()]
+    for remedy in unresolved.sentences():
+        if mirror.definition.copies_schemas:  # the mirror has yet to copy the schemas, or the operator excludes them
+            warnings.append(warning("schemas-in-doubt", f"{problem}: {remedy}", topics=sorted(affected)))
+        else:
+            warnings.append(warning("schemas-left-behind", problem, remedy, topics=sorted(affected)))
+    return warnings
 
 
-def _without_source(session: Session, topics: Collection[str]) -> list[str]:
+def _without_source(session: Session, topics: Collection[str]) -> list[Consequence]:
     versions = all_versions(registry_of(session))
     ids, subjects = {entry.id for entry in versions}, {entry.subject for entry in versions}
     uses, warnings = _sample(session, topics, None)
@@ -277,23 +293,31 @@ def _without_source(session: Session, topics: Collection[str]) -> list[str]:
     ]
     if lacking:
         warnings.append(
-            f"{_newest_records({use.topic for use in lacking})} may not be decodable on the target: they start like "
-            "data with a schema id, as other binary data can, and the target's registry lacks "
-            f"{_ids_text({use.id for use in lacking})}; if the source's registry or a backup of it can be read, copy "
-            f"the schemas with `schema export` and {Command('schema import')}"
+            warning(
+                "schemas-in-doubt",
+                f"{_newest_records({use.topic for use in lacking})} may not be decodable on the target: they start "
+                "like data with a schema id, as other binary data can, and the target's registry lacks "
+                f"{_ids_text({use.id for use in lacking})}; if the source's registry or a backup of it can be read, "
+                f"copy the schemas with `schema export` and {Command('schema import')}",
+                topics=sorted({use.topic for use in lacking}),
+            )
         )
-    return warnings + reservation_warnings(versions)
+    return warnings + [warning("schema-ids-unreserved", text) for text in reservation_warnings(versions)]
 
 
-def _uncompared(session: Session, topics: Collection[str]) -> list[str]:
+def _uncompared(session: Session, topics: Collection[str]) -> list[Consequence]:
     """Return a warning for the records with schema ids, if the source is lost and no schemas were copied."""
     uses, warnings = _sample(session, topics, None)
     if affected := {use.topic for use, examples in uses.items() if use.id and examples is None}:
         warnings.append(
-            f"{_newest_records(affected)} start like data with a schema id, and the mirror has not copied the "
-            "schemas, so the target's registry may lack these ids or have other schemas for them; if the source's "
-            f"registry or a backup of it can be read, copy the schemas with `schema export` and "
-            f"{Command('schema import')}"
+            warning(
+                "schemas-in-doubt",
+                f"{_newest_records(affected)} start like data with a schema id, and the mirror has not copied the "
+                "schemas, so the target's registry may lack these ids or have other schemas for them; if the source's "
+                f"registry or a backup of it can be read, copy the schemas with `schema export` and "
+                f"{Command('schema import')}",
+                topics=sorted(affected),
+            )
         )
     return warnings
 
@@ -303,7 +327,9 @@ def _newest_records(topics: Collection[str]) -> str:
     return f"some of the newest records of {names}"
 
 
-def _sample(session: Session, topics: Collection[str], wanted: Container[int] | None) -> tuple[_Uses, list[str]]:
+def _sample(
+    session: Session, topics: Collection[str], wanted: Container[int] | None
+) -> tuple[_Uses, list[Consequence]]:
     """Return the ids in the newest records of each partition, and a warning if --timeout has cut the reading short."""
     cluster, deadline = session.cluster, Deadline(session.timeout_s, whole=session.deadline)
     described = [topic for topic in cluster.refresh(deadline, sorted(topics)).topics if not topic.error_code]
@@ -322,5 +348,6 @@ def _sample(session: Session, topics: Collection[str], wanted: Container[int] | 
     try:
         _read_uses(cluster, spans, wanted, session.timeout_s, check_time, uses)
     except DeadlineExceeded as error:
-        return uses, [f"the schema ids of only some partitions' newest records were checked: {error.message}"]
+        message = f"the schema ids of only some partitions' newest records were checked: {error.message}"
+        return uses, [warning("unknown", message)]
     return uses, []

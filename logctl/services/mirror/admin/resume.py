@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
@@ -92,7 +93,7 @@ class ResumeMirror(NamedTuple):
         )
         plan = _stops_plan(mirror, stops, positions)
         workers = worker_warnings(session.cluster, mirror.definition, mirror.control, session.deadline)
-        plans = [plan._replace(notes=notes, warnings=(*workers, *plan.warnings))]
+        plans = [plan._replace(notes=notes).with_consequences(warning("worker-on-target", text) for text in workers)]
         plans += [self.settings.plan(mirror, decided)] if decided else []
         return PlannedMirrorChange(irreversible_plan(plans[0 if stops else -1].title, plans))
 
@@ -193,13 +194,14 @@ def _stops_plan(
     step = Step(accept_stops.name, title, arguments, Risk.DESTRUCTIVE, resources)
     warnings = _cost_of_keeping(stops, positions)
     if anew := sorted({topic for (topic, _), stop in stops.items() if stop.cause is StopCause.TARGET_RECREATED}):
-        warnings += (f"a new copy is not tiered, so repeat any `tier enable` for {with_noun('topic', anew, 10)}",)
-    return Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=resources))
+        message = f"a new copy is not tiered, so repeat any `tier enable` for {with_noun('topic', anew, 10)}"
+        warnings += (warning("copies-not-tiered", message, topics=anew),)
+    return Plan(title, changes, (step,), consequences=warnings, wants=SnapshotRequest(resources=resources))
 
 
 def _cost_of_keeping(
     stops: Mapping[TopicPartition, PartitionStop], positions: Mapping[TopicPartition, CopyPosition]
-) -> tuple[str, ...]:
+) -> tuple[Consequence, ...]:
     """Return a warning if resuming keeps records that only the target has."""
     kept = {partition: position.target_only.records for partition, position in positions.items()}
     topics = {
@@ -207,12 +209,12 @@ def _cost_of_keeping(
         for partition, stop in stops.items()
         if stop.resumed and stop.resumed.target_only.records > kept.get(partition, 0)
     }
-    warning = (
+    message = (
         f"the target keeps records of {with_noun('topic', sorted(topics), 10)} that the source lacks, so a later "
         "mirror in the opposite direction stops with records_left_out if they still exist; that mirror "
         "can leave them out, or copy the whole topic again after you delete the topic on the present source"
     )
-    return (warning,) if topics else ()
+    return (warning("target-records-kept", message, topics=sorted(topics)),) if topics else ()
 
 
 def _named_partitions(

@@ -154,7 +154,7 @@ def _source_starts(plan: Plan, session: Session, topics: list[str]) -> dict[Topi
 
 
 def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *, is_compared: bool) -> Consequence:
-    """`is_compared`: the spans have only records that the source still has."""
+    """`is_compared`: the spans have only records that the source still has. Only those are harm, if they are unread."""
     by_topic: dict[str, int] = {}
     for (topic, _), (first, end) in sorted(spans.items()):
         by_topic[topic] = by_topic.get(topic, 0) + end - first
@@ -165,9 +165,12 @@ def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *
         f"{' that the source still has' * is_compared}, in {named}; {unread.text}"
     )
     advice = f"to keep them, first run {Command(t'config set --topic TOPIC {RETENTION_MS}=-1')} on the target"
-    severity = Severity.NOTE if is_compared and not (unread.by_group or unread.doubt) else Severity.WARNING
     fields = {"topics": by_topic, "records": records, **unread.fields}
-    return Consequence("copies-expire", severity, message, fields, advice)
+    if is_compared and unread.by_group:
+        return warning("copies-expire", message, advice, **fields)
+    if is_compared and not unread.doubt:
+        return note("copies-expire", message, advice, **fields)
+    return warning("expired-copies-deleted", message, advice, **fields)
 
 
 def deleted_mirror_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:

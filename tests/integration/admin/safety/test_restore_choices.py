@@ -113,10 +113,10 @@ def test_missing_records_are_skipped_only_on_request_and_never_count_as_restored
     logctl.write("c")
     logctl(save)
     path.unlink()
-    logctl(f"{restore} --as @-copy", code=1)
+    assert "--allow backup-damaged" in logctl(f"{restore} --as @-copy", code=5).err
     assert logctl.writes == []
-    for _ in range(2):
-        logctl(f"{restore} --as @-copy --skip-damaged", code=4)
+    for option in "--skip-damaged", "--allow backup-damaged":
+        logctl(f"{restore} --as @-copy {option}", code=4)
     assert logctl.keys("@-copy") == "c"
 
 

@@ -103,13 +103,14 @@ def test_the_preview_names_unrecorded_substitutes_and_a_topic_that_the_mirror_ha
     as_in_0_4 = [(key, encode({})) for key in pair.target.control(name).records if key.startswith("acl/")]
     with pair.target.cluster() as cluster:
         ControlWriter(cluster, name).write(as_in_0_4, Deadline(60))
-    plan = failover(pair, name, "--dry-run", "-o", "json").json
+    assert "--allow failover-opens-topics" in failover(pair, name, code=5).err
+    plan = failover(pair, name, "--dry-run", "--allow", "failover-opens-topics", "-o", "json").json
     for words in (f"allow User:ann read on topic prefix {name}", f"no copies: {name}-own"):
         assert words in "".join(plan["warnings"])
     assert "acl.revoke" not in [step["action"] for step in plan["steps"]]
 
 
-def test_a_restore_under_another_name_warns_of_new_readers(pair: ClusterPair, name: str, tmp_path: Path) -> None:
+def test_a_restore_under_another_name_refuses_new_readers(pair: ClusterPair, name: str, tmp_path: Path) -> None:
     acl(
         pair.source,
         "grant",
@@ -125,7 +126,9 @@ def test_a_restore_under_another_name_warns_of_new_readers(pair: ClusterPair, na
     acl(pair.source, "grant", name, "all", "--deny-principal", "User:eve", "--deny-host", "10.0.0.0/8")
     options = ("--store", str(tmp_path), "--topic", name, "--no-schemas")
     pair.source.logctl("backup", "create", *options)
-    plan = pair.source.logctl("backup", "restore", *options, "--as", f"{name}-old", "--dry-run", "-o", "json").json
+    restore = "backup", "restore", *options, "--as", f"{name}-old"
+    assert "--allow restore-grants-read" in pair.source.logctl(*restore, "-y", code=5).err
+    plan = pair.source.logctl(*restore, "--dry-run", "--allow", "restore-grants-read", "-o", "json").json
     assert f"may read topic {name}-old, but not topic {name}: User:eve;" in "".join(plan["warnings"])
 
 

@@ -66,8 +66,8 @@ class SchemaCase(NamedTuple):
         result = logctl("mirror", "verify", self.name, "--to", "new", "-o", "json", code=code).json
         return result["verdict"], result["topics"][0]["problem"]
 
-    def preview(self, *options: str) -> str:
-        done = logctl("mirror", "failover", self.name, "--to", "new", "--dry-run", *options)
+    def preview(self, *options: str, code: int = 0) -> str:
+        done = logctl("mirror", "failover", self.name, "--to", "new", "--dry-run", *options, code=code)
         return " ".join((done.out + done.err).split())
 
 
@@ -172,10 +172,11 @@ def test_without_schemas_an_id_of_another_schema_refuses_the_failover(case: Sche
     logctl(*failover, "-X", setting)
 
 
-def test_without_schemas_an_id_that_the_target_lacks_is_named(case: SchemaCase) -> None:
+def test_without_schemas_an_id_that_the_target_lacks_refuses_the_failover(case: SchemaCase) -> None:
     copy_without_schemas(case)
     assert case.verify(6)[0] == "incomplete"
-    assert "lacks schema id 1;" in case.preview()
+    refusal = case.preview(code=5)
+    assert ("lacks schema id 1;" in refusal, "--allow schemas-left-behind" in refusal) == (True, True)
 
 
 def test_the_remedy_after_a_loss_works_when_a_producer_has_registered_again(case: SchemaCase, tmp_path: Path) -> None:

@@ -129,6 +129,10 @@ def test_the_failover_says_what_an_application_needs(pair, name, run_options, fa
     pair.run_once("--mirror", name, "--topic", f"{name}-*", *run_options)
     words = "mirror", "failover", name, "--to", pair.target.address, "--dry-run", "-o", "json"
     done = run_command(*words, *failover_options)
+    refusing = [f"streams-{kind}" for kind in kinds if kind.endswith("left-out")]
+    if refusing:
+        assert (done.code, f"--allow {refusing[0]}" in done.out + done.err) == (5, True)
+        done = run_command(*words, "--allow", *refusing)
     assert done.code == 0, done.err
     consequences = [entry for entry in json.loads(done.out)["consequences"] if entry["kind"].startswith("streams-")]
     assert [entry["kind"].removeprefix("streams-") for entry in consequences] == kinds

@@ -144,7 +144,7 @@ def test_the_copy_keeps_expired_records_while_the_source_does_and_the_failover_n
     run(pair, "old")
     assert value(target, "old") == HELD_RETENTION
     pair.assert_equal("old")
-    assert consequences(target, "failover", "old")["copies-expire"] == {
+    assert consequences(target, "failover", "old", "--allow", "copies-expire")["copies-expire"] == {
         "topics": {"old": 18}, "records": 18, "unread": {"slow": 15}
     }  # fmt: skip
 

@@ -1,11 +1,11 @@
 """What a plan says and keeps when its deletions first save their topics, and how such a deletion is undone."""
 
-from collections import namedtuple
 from types import SimpleNamespace
 
 import pytest
 from support.fakes.fixed_results import commands_in, fix_results, fixed_session
 
+from logctl.admin.changes.consequence import NOT_UNDONE, warning
 from logctl.admin.changes.operation import SAVE_FIRST, Plan, Step
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
@@ -68,7 +68,7 @@ def test_the_undo_keeps_the_brokers_of_a_topic_that_was_placed_on_purpose(with_s
     ],
 )
 def test_a_deletion_warns_of_hidden_groups_and_of_a_seal_that_can_return(with_saving, step, options, commands):
-    assert commands_in(" ".join(with_saving(step, **options).warnings)) == commands
+    assert commands_in(" ".join(with_saving(step, **options).document_warnings())) == commands
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_an_undo_names_the_move_back_to_the_chosen_brokers(monkeypatch, with_sav
     fix_results(monkeypatch, restore_topic, TopicPlanner=SimpleNamespace(plan=lambda _: Plan(""), left_out=[]))
     fix_results(monkeypatch, application_warnings, application_warnings=[])
     step = Step("backup-topic.restore", "", {"name": "orders", "store": {}, "label": "label", **placed})
-    assert commands_in(" ".join(deletions.with_restores(Plan("", steps=(step,)), None).warnings)) == commands
+    assert commands_in(" ".join(deletions.with_restores(Plan("", steps=(step,)), None).document_warnings())) == commands
 
 
 def test_a_saved_topic_is_offered_although_another_step_has_saved_nothing(with_saving):
@@ -101,6 +101,16 @@ def test_the_hint_for_another_machines_plan_restores_only_deleted_topics_in_plac
 
 
 def test_a_plan_of_state_files_first_warns_of_saved_namesakes(monkeypatch):
-    fix_results(monkeypatch, deletions, saved_namesakes=["namesake"])
-    files = namedtuple("Files", "consequences")(("own",))
-    assert deletions.with_saving(Plan("", state_files=files), None).state_files.consequences == ("namesake", "own")
+    namesake, own = warning("saved-records", "saved"), warning("drift-kept", "own")
+    fix_results(monkeypatch, deletions, saved_namesakes=[namesake])
+    plan = Plan("", consequences=(own,), state_files=SimpleNamespace())
+    assert deletions.with_saving(plan, None).consequences == (namesake, own)
+
+
+def test_a_group_that_cannot_be_restored_is_not_undone(monkeypatch, with_saving):
+    left = warning("group-not-restorable", "group jobs is not restored")
+    planner = SimpleNamespace(plan=lambda _: Plan("", consequences=(left,)), left_out=[left])
+    fix_results(monkeypatch, restore_topic, TopicPlanner=planner)
+    fix_results(monkeypatch, application_warnings, application_warnings=[])
+    step = Step("backup-topic.restore", "", {"name": "orders", "store": {}, "label": "label"})
+    assert [entry.kind for entry in deletions.with_restores(Plan("", steps=(step,)), None).consequences] == [NOT_UNDONE]

@@ -11,5 +11,5 @@ from logctl.services.backup.admin import application_warnings
 def test_queries_are_mentioned_only_if_the_cluster_has_some(monkeypatch, queries):
     monkeypatch.setattr(application_warnings, "_lacking_role", lambda *_: "offset")
     monkeypatch.setattr(application_warnings, "read_definitions", lambda *_: MagicMock(queries=queries))
-    (text,) = application_warnings.service_topic_warnings(MagicMock(), {"connect-offsets": {"service": ""}}, " ".join)
-    assert ("would count them again" in text) == bool(queries)
+    (found,) = application_warnings.service_topic_warnings(MagicMock(), {"connect-offsets": {"service": ""}}, " ".join)
+    assert ("would count them again" in found.message) == bool(queries)

@@ -7,10 +7,10 @@ import pytest
 from support.fakes.fixed_results import commands_in, fix_results, fixed_session, id_text, listed_topic
 from support.fakes.sql_queries import definitions_of, query, restarts_in
 
-from logctl.admin.changes.operation import Plan, ReadyPlan
+from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.client.names import RULES_TOPIC
-from logctl.common.errors import AccessDenied, Declined, UsageError
+from logctl.common.errors import AccessDenied, UsageError
 from logctl.services.backup.admin import (
     application_warnings,
     restore,
@@ -21,7 +21,6 @@ from logctl.services.backup.admin import (
     restore_topic,
 )
 from logctl.services.backup.admin.location import StoreOptions
-from logctl.services.backup.admin.refusals import PartialRestore
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 COPY, TOTALS = query("sales", "billed"), query("sales", "TOTALS", id="CTAS_TOTALS")
@@ -66,13 +65,15 @@ def topic_plans(monkeypatch):
         fix_results(monkeypatch, restore.RestoreRequest, _digest="")
         request = restore.RestoreRequest(StoreOptions("s3://o"), *[()] * 10)
         sources = [{"topic": name, "base": base} for name, base in bases.items()]
-        return request._topic_plans(fixed_session(brokers={1: None, 2: None}), None, sources, [])[0]
+        warnings = []
+        plans, _ = request._topic_plans(fixed_session(brokers={1: None, 2: None}), None, sources, warnings)
+        return plans, warnings
 
     return planned
 
 
 @pytest.mark.parametrize(
-    ("volumes", "asks"),
+    ("volumes", "refuses"),
     [
         pytest.param([[(1, 50)], [(2, 50)]], False, id="just fits"),
         pytest.param([[(1, 50)], [(2, 49)]], True, id="a byte short"),
@@ -80,14 +81,9 @@ def topic_plans(monkeypatch):
         pytest.param([[(1, 1)]], False, id="a broker reports nothing"),
     ],
 )
-def test_a_restore_that_may_fill_the_disks_needs_a_confirmation(topic_plans, volumes, asks):
-    assert [plan.needs_confirmation for plan in topic_plans({"a": "1", "b": "1"}, volumes).values()] == [asks, asks]
-
-
-@pytest.mark.parametrize("asks", [False, True])
-def test_a_partial_restore_keeps_the_need_for_a_confirmation(asks):
-    partial = PartialRestore(ReadyPlan(Plan("", needs_confirmation=asks)), {"orders": Declined("no")}, True)
-    assert partial.plan(None).needs_confirmation == asks
+def test_a_restore_that_may_fill_the_disks_is_refused(topic_plans, volumes, refuses):
+    _, warnings = topic_plans({"a": "1", "b": "1"}, volumes)
+    assert [entry.kind for entry in warnings if entry.refuses] == ["restore-fills-disks"] * refuses
 
 
 def test_a_changelog_is_restored_after_the_definitions(topic_plans):
@@ -163,7 +159,7 @@ def test_the_advised_replication_never_stops_the_producers(brokers, commands):
     topic = SimpleNamespace(name="orders", partitions=[0], replication_factor=1, configs={})
     saved = {"partitions": [0], "replication_factor": 3, "configs": {"min.insync.replicas": "3"}}
     warnings = restore_advice.in_place_warnings(fixed_session(brokers=range(brokers)), topic, saved, {})
-    assert commands_in(" ".join(warnings)) == commands
+    assert commands_in(" ".join(entry.sentence for entry in warnings)) == commands
 
 
 def saved_topic(reader, *, records=1, metadata=None):
@@ -193,7 +189,7 @@ def test_a_query_on_a_restored_topic_is_advised_a_start_that_doubles_nothing(
     fix_results(monkeypatch, application_warnings, record_ranges=[(0, 1)], input_histories={})
     topics, groups = {"sales": saved_topic(reader, **sales)}, {"sales": [reader.group_id] * sets_offsets}
     [warning] = application_warnings._query_warnings(fixed_session(), None, topics, groups)
-    assert set(restarts_in(warning)) == {(reader.id, start), (reader.id, "earliest")}
+    assert set(restarts_in(warning.advice)) == {(reader.id, start), (reader.id, "earliest")}
 
 
 @pytest.mark.parametrize(
@@ -235,7 +231,7 @@ def advised_starts(monkeypatch):
         )
         groups = {name: list(topic["groups"]) for name, topic in restored.items()}
         warnings = list(application_warnings._query_warnings(fixed_session(), None, restored, groups))
-        return {start for _, start in restarts_in(warnings[0])} - {"earliest"} if warnings else None
+        return {start for _, start in restarts_in(warnings[0].advice)} - {"earliest"} if warnings else None
 
     return starts
 
@@ -295,15 +291,15 @@ def test_a_restore_warns_where_a_state_file_declares_more_partitions_or_other_se
     entry = declared and SimpleNamespace(owner="team", values=declared, declared=list(declared))
     fix_results(monkeypatch, restore_advice, read_owners=SimpleNamespace(of=lambda _: entry))
     warnings = restore_advice.state_file_warnings(None, "orders", {"retention.ms": "5"}, 3)
-    assert [(found := re.search("--config [^,]*", warning)) and found[0] for warning in warnings] == options
+    assert [(found := re.search("--config [^,]*", warning.message)) and found[0] for warning in warnings] == options
 
 
 def test_only_the_settings_that_change_are_named_for_a_restore_in_place():
     topic = SimpleNamespace(name="orders", partitions=[0], replication_factor=1, configs={"retention.ms": "5"})
     saved, final = {"partitions": [0], "replication_factor": 2, "configs": {}}, {"retention.ms": "5", "segment.ms": "9"}
     factor, gained = restore_advice.in_place_warnings(fixed_session(brokers=range(2)), topic, saved, final)
-    assert commands_in(factor) == ["topic alter orders --replication-factor 2"]
-    assert re.findall(r"\S+=\S+", gained) == ["segment.ms=9"]
+    assert commands_in(factor.advice) == ["topic alter orders --replication-factor 2"]
+    assert gained.fields["gained"] == ["segment.ms=9"]
 
 
 @pytest.mark.parametrize(

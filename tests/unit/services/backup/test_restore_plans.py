@@ -6,6 +6,8 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.fixed_results import fix_results, fixed_session, listed_topic
 
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.common.errors import AccessDenied, Declined, OperationFailed
@@ -22,6 +24,7 @@ from logctl.services.backup.admin.restore_target import TargetState
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
 
 STORE = {"url": "s3://b", "settings": {}}
+DRIFT, STALE = warning("restore-drifts", "drifts"), warning("saved-schemas-stale", "stale")
 
 
 @pytest.fixture
@@ -43,7 +46,7 @@ def planned(monkeypatch):
             replace_command=SimpleNamespace(words=[]),
             is_unfinished=False,
             topic_operations={"orders": 1 << (4 if may_write else 3)},
-            state_file_warnings=["state files"],
+            state_file_warnings=[DRIFT],
             final_changes={},
             **dict.fromkeys(("until_warnings", "in_place_warnings", "_other_settings", "refuse_producers"), ()),
         )
@@ -91,12 +94,13 @@ def test_only_a_whole_copy_needs_room_and_a_comparison_ignores_state_files(
     planned, state, replicas, needed_bytes, sets_settings
 ):
     planner = planned(state, replicas=replicas)
-    assert (planner.needed_bytes, "state files" in planner._warnings) == (needed_bytes, sets_settings)
+    assert (planner.needed_bytes, DRIFT in planner._warnings) == (needed_bytes, sets_settings)
 
 
 @pytest.mark.parametrize(("name", "is_advised"), [(None, True), ("copy", False)])
 def test_producers_need_a_restart_only_after_a_restore_under_the_saved_name(planned, name, is_advised):
-    assert any("restart the producers" in text for text in planned(None, name=name)._warnings) == is_advised
+    kinds = [entry.kind for entry in planned(None, name=name)._warnings]
+    assert ("producers-need-restart" in kinds) == is_advised
 
 
 @pytest.mark.parametrize(
@@ -117,10 +121,10 @@ def test_tiering_is_blamed_only_if_the_cluster_accepts_the_topic_without_it(
     assert (f"--config {switch}=" in error.hint) == blames_tiering
 
 
-@pytest.mark.parametrize(("are_named", "asks"), [(True, False), (False, True)])
-def test_a_partial_restore_of_topics_that_were_not_named_needs_a_confirmation(are_named, asks):
+def test_a_partial_restore_is_refused():
     accepted = SimpleNamespace(plan=lambda _: Plan(""))
-    assert PartialRestore(accepted, {"orders": Declined("no")}, are_named).plan(None).needs_confirmation == asks
+    [refusal] = unallowed(PartialRestore(accepted, {"orders": Declined("no")}).plan(None), ())
+    assert (refusal.kind, refusal.fields) == ("restore-refused", {"topic": "orders"})
 
 
 @pytest.mark.parametrize(
@@ -163,7 +167,7 @@ def test_a_restored_topic_of_connect_gets_the_warnings_of_its_role(monkeypatch, 
 @pytest.mark.parametrize("schemas", [False, True])
 @pytest.mark.parametrize("acls", [False, True])
 def test_a_restore_warns_of_revoked_acls_and_stale_schemas_only_if_it_restores_such(monkeypatch, schemas, acls):
-    fix_results(monkeypatch, restore, open_backups=Mock(lost_point_warnings=list), _stale_schema_warnings=["stale"])
+    fix_results(monkeypatch, restore, open_backups=Mock(lost_point_warnings=list), _stale_schema_warnings=[STALE])
     fix_results(monkeypatch, restore, _source_warnings=[], namesake_warnings=[], application_warnings=[])
     fix_results(
         monkeypatch,
@@ -178,8 +182,8 @@ def test_a_restore_warns_of_revoked_acls_and_stale_schemas_only_if_it_restores_s
     )
     monkeypatch.setattr(restore, "CombinedOperation", lambda _, operations: operations[0].plan(None))
     request = restore.RestoreRequest(Mock(), (), None, None, TopicOptions(), schemas, acls, True, {}, (), False)
-    warnings = request.resolve(fixed_session()).warnings
-    assert ("stale" in warnings, any("--acls" in text for text in warnings)) == (schemas, acls)
+    kinds = [entry.kind for entry in request.resolve(fixed_session()).consequences]
+    assert (STALE.kind in kinds, "revoked-acls-restored" in kinds) == (schemas, acls)
 
 
 def test_a_restore_declares_its_topic_once_that_is_known():

@@ -5,6 +5,7 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.fixed_results import fix_results
 
+from logctl.admin.changes.consequence import note
 from logctl.admin.changes.operation import Plan, ReadyPlan
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.advice import advising
@@ -17,8 +18,9 @@ from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
 
 
 def test_a_refusal_is_the_first_warning():
-    restore = PartialRestore(ReadyPlan(Plan("restore", warnings=("other",))), {"orders": Declined("no store")}, True)
-    assert restore.plan(None).warnings == ("topic orders is not restored: no store", "other")
+    accepted = ReadyPlan(Plan("restore", consequences=(note("unknown", "other"),)))
+    found = PartialRestore(accepted, {"orders": Declined("no store")}).plan(None).consequences
+    assert [entry.message for entry in found] == ["topic orders is not restored: no store", "other"]
 
 
 def test_the_topics_of_services_share_their_warnings(monkeypatch):
@@ -31,8 +33,8 @@ def test_the_topics_of_services_share_their_warnings(monkeypatch):
     monkeypatch.setattr(application_warnings, "existing_topic", lambda _, name: existing.get(name))
     monkeypatch.setattr(application_warnings, "read_definitions", lambda *_: Mock(queries={}))
     pipeline, others = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
-    assert pipeline.endswith(f"run {' '.join(names[1:10])} connect-configs positions")
-    assert all(word in others for word in ("_schemas", "connect-status", "kept-connect-configs", "--topic"))
+    assert pipeline.sentence.endswith(f"run {' '.join(names[1:10])} connect-configs positions")
+    assert all(word in others.sentence for word in ("_schemas", "connect-status", "kept-connect-configs", "--topic"))
 
 
 def test_the_changelog_of_an_ended_query_is_no_lost_topic():
@@ -47,7 +49,7 @@ def test_a_restored_connector_that_names_another_registry_gets_the_command(monke
     monkeypatch.setattr(application_warnings, "registry_urls", lambda _: ["http://new"])
     with advising(ClusterTarget(context="new")):
         _, warning = application_warnings._connector_warnings(Mock(), Mock(), {"partitions": []})
-    assert "`logctl connector set out value.converter.schema.registry.url=http://new -C new`" in warning
+    assert "`logctl connector set out value.converter.schema.registry.url=http://new -C new`" in warning.sentence
 
 
 def test_a_restore_names_the_connectors_that_start_with_the_first_worker(monkeypatch):
@@ -56,7 +58,7 @@ def test_a_restore_names_the_connectors_that_start_with_the_first_worker(monkeyp
     monkeypatch.setattr(application_warnings, "saved_records", lambda *_: records)
     monkeypatch.setattr(application_warnings, "registry_urls", lambda _: [])
     [warning] = application_warnings._connector_warnings(Mock(), Mock(), {"partitions": []})
-    assert warning.startswith("the first Connect worker starts connector out at once, with the saved settings")
+    assert warning.sentence.startswith("the first Connect worker starts connector out at once, with the saved settings")
 
 
 def test_restored_source_offsets_get_the_commands_for_a_new_snapshot(monkeypatch):
@@ -69,8 +71,10 @@ def test_restored_source_offsets_get_the_commands_for_a_new_snapshot(monkeypatch
     step = Mock(arguments={"topic": {"name": "positions"}, "source": "", "groups": []})
     with advising(ClusterTarget(context="new")):
         [warning] = application_warnings.application_warnings(Mock(), Mock(), [step])
-    assert warning.startswith("connector in: the restored offsets may be stale")
-    assert all(f"`logctl connector {verb} in -C new`" in warning for verb in ("stop", "reset-offsets", "resume"))
+    assert warning.sentence.startswith("connector in: the restored offsets may be stale")
+    assert all(
+        f"`logctl connector {verb} in -C new`" in warning.sentence for verb in ("stop", "reset-offsets", "resume")
+    )
 
 
 @pytest.mark.parametrize(
@@ -82,5 +86,5 @@ def test_queries_count_twice_only_if_source_offsets_are_left_out(monkeypatch, na
     topics["connect-configs"] = {"service": "state", "partitions": [{"extents": []}]}
     fix_results(monkeypatch, application_warnings, existing_topic=None, read_definitions=Mock(queries={}))
     pipeline, _ = application_warnings.service_topic_warnings(Mock(), topics, " ".join)
-    assert pipeline.endswith(f"run {' '.join(names)}")
-    assert ("count them again" in pipeline) == is_counted
+    assert pipeline.sentence.endswith(f"run {' '.join(names)}")
+    assert ("count them again" in pipeline.sentence) == is_counted

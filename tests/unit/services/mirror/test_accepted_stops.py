@@ -78,4 +78,4 @@ def test_a_single_pass_waits_for_a_stopped_partition_only_if_it_will_resume(stop
 def test_only_a_new_copy_needs_its_tiering_again(monkeypatch, cause, count):
     fix_results(monkeypatch, resume, _new_settings=[])
     plan = resume._stops_plan(SimpleNamespace(name="dr", control=None), {PLACE: stop_at(cause)}, {})
-    assert sum("`tier enable`" in warning for warning in plan.warnings) == count
+    assert sum(entry.kind == "copies-not-tiered" for entry in plan.consequences) == count

@@ -203,7 +203,7 @@ def test_what_cannot_be_listed_is_unknown_and_not_none() -> None:
     lines = account_lines(account, None)
     assert "  ACLs: unknown (denied)" in lines
     assert "  SCRAM users, quotas, schema subjects: none" in lines
-    assert ["broker 2 is away" in warning for warning in account_warnings(account)] == [True]
+    assert ["broker 2 is away" in warning.message for warning in account_warnings(account)] == [True]
     assert whole_verdict(account, ["equal"]) != "equal"
 
 

@@ -6,6 +6,7 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.fixed_results import commands_in, fix_results, fixed_session, offline_session
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Plan, Step
 from logctl.common.errors import UsageError
 from logctl.services.mirror.admin import (
@@ -63,9 +64,9 @@ def test_a_failover_warns_of_schemas_until_the_mirror_has_stopped(monkeypatch, s
     fix_results(monkeypatch, failover, find_mirror=mirror, failover_stage=stage, plan_groups=Mock(failures={}))
     fix_results(monkeypatch, failover, _groups_plan=Plan(""))
     fix_results(monkeypatch, failover.FailOverMirror, _decided_account=(SourceAccount(()), set()))
-    fix_results(monkeypatch, record_schemas, schema_warnings=["schemas"])
+    fix_results(monkeypatch, record_schemas, schema_warnings=[doubt := warning("schemas-in-doubt", "schemas")])
     [plan] = failover.FailOverMirror(is_source_lost=True).resolve(fixed_session())
-    assert ("schemas" in plan.warnings) == (stage is failover.FailoverStage.ACTIVE)
+    assert (doubt in plan.consequences) == (stage is failover.FailoverStage.ACTIVE)
 
 
 @pytest.mark.parametrize(("groups", "count"), [([], 0), (["app"], 1)])

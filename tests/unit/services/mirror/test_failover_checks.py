@@ -181,7 +181,7 @@ def test_records_that_the_targets_registry_would_decode_wrongly_refuse_the_failo
     ("site", "count"),
     [
         pytest.param({}, 0, id="equal schemas"),
-        pytest.param({"missing": [7]}, 1, id="a missing id"),
+        pytest.param({"missing": [7], "copies_schemas": True}, 1, id="an id that is yet to be copied"),
         pytest.param({"different": [7], "copies_schemas": True}, 1, id="an excluded subject"),
         pytest.param({"different": [7], "urls": ("a", "a")}, 0, id="one registry"),
         pytest.param({"different": [7], "urls": ("a", None)}, 0, id="no registry on the target"),
@@ -191,7 +191,11 @@ def test_records_that_the_targets_registry_would_decode_wrongly_refuse_the_failo
     ],
 )
 def test_other_doubts_about_schema_ids_only_warn(schema_warnings, site, count):
-    assert len(schema_warnings(**site)) == count
+    assert [entry.refuses for entry in schema_warnings(**site)] == [False] * count
+
+
+def test_schemas_that_no_mirror_copies_refuse_the_failover(schema_warnings):
+    assert [(entry.kind, entry.refuses) for entry in schema_warnings(missing=[7])] == [("schemas-left-behind", True)]
 
 
 # -- trims and tiers ---------------------------------------------------------------------------------------------------

@@ -78,9 +78,9 @@ def test_mirrors_in_both_directions_keep_the_acknowledgements_on_the_target() ->
 def test_a_failover_names_what_a_share_group_without_start_offsets_meets_on_the_target() -> None:
     unstarted = entry(SharePosition(-1, -1, None))._replace(target=OffsetAndMetadata(7))
     [warning] = share_warnings([unstarted], COMMITTED)
-    assert "only on the target" in warning
+    assert "only on the target" in warning.message
     [warning] = share_warnings([], {"jobs": {"share.auto.offset.reset": "earliest"}, "other": {}})
-    assert "group jobs would" in warning
+    assert "group jobs would" in warning.message
 
 
 def test_a_group_that_the_target_cannot_hold_is_stored_but_not_moved() -> None:
@@ -101,7 +101,7 @@ def test_a_group_that_the_target_cannot_hold_is_stored_but_not_moved() -> None:
 )
 def test_a_failover_names_where_a_share_group_does_not_continue_exactly(share: SharePosition, named: str) -> None:
     [warning] = share_warnings([entry(share)], COMMITTED)
-    assert named in warning
+    assert named in warning.message
     assert not list(share_warnings([entry(SharePosition(5, 10, 0))], COMMITTED))
 
 

@@ -49,5 +49,5 @@ def test_resume_warns_of_the_worker(monkeypatch):
     monkeypatch.setattr(resume, "read_positions", lambda *_: {})
     monkeypatch.setattr(resume, "_wait_for_deleted_copies", lambda _, mirror, __: mirror)
     monkeypatch.setattr(resume, "PlannedMirrorChange", lambda plan: plan)
-    [warning] = resume.ResumeMirror(()).resolve(MagicMock(cluster=target_with(monkeypatch))).warnings
-    assert "`logctl service stop connect`" in warning
+    [warning] = resume.ResumeMirror(()).resolve(MagicMock(cluster=target_with(monkeypatch))).consequences
+    assert "`logctl service stop connect`" in warning.message
