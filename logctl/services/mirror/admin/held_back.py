@@ -106,10 +106,13 @@ def not_followed(
 
 def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[Consequence]:
     """The ACLs that may surprise an operator after the failover."""
-    _, definition, control = mirror
-    if not definition.copies_acls:
+    if not mirror.definition.copies_acls:
         return []
-    warnings = []
+    return [*_added_acl_warnings(target, mirror, deadline), *_kept_acl_warnings(source, target, mirror, deadline)]
+
+
+def _added_acl_warnings(target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[Consequence]:
+    control, warnings = mirror.control, []
     if denied := denied_writes(failover_acls(control)):
         warnings.append(
             warning(
@@ -145,6 +148,13 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
         message = f"the added ACLs also cover these topics of the target, which are no copies: {join_names(opened, 10)}"
         advice = "to narrow the ACLs, run the mirror again before the failover, as a user who may describe these topics"
         warnings.append(warning("failover-opens-topics", message, advice, topics=opened))
+    return warnings
+
+
+def _kept_acl_warnings(
+    source: Cluster | None, target: Cluster, mirror: FoundMirror, deadline: Deadline
+) -> list[Consequence]:
+    (_, definition, control), warnings = mirror, []
     if doubtful := possible_substitutes(control):
         warnings.append(
             warning(

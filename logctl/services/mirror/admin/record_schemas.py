@@ -24,7 +24,7 @@ from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_optio
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.common.advice import Command
+from logctl.common.advice import AdvisedCluster, Command
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError
 from logctl.common.system import shell_words
 from logctl.schemas.codecs.id_headers import id_header
@@ -91,10 +91,11 @@ def _read_uses(
 
 class UnresolvedIds(NamedTuple):
     """`missing`: the ids that the target's registry lacks, each with a subject that has it on the source. `different`:
-    the ids of another schema on the target."""
+    the ids of another schema on the target. `source`: the cluster from which to export the missing schemas."""
 
     missing: dict[int, str]
     different: set[int]
+    source: AdvisedCluster | None = None
 
     def sentences(self) -> list[str]:
         """Return what is wrong, with the remedy; the worst first."""
@@ -106,9 +107,10 @@ class UnresolvedIds(NamedTuple):
             )
         if self.missing:
             subjects = sorted(set(self.missing.values()))
+            export = Command(t"schema export DIR {subjects}", on=self.source)
             sentences.append(
-                f"the target's registry lacks {_ids_text(self.missing)}; run `schema export DIR "
-                f"{shell_words.join(subjects)}` on the source, then `schema import DIR` on the target"
+                f"the target's registry lacks {_ids_text(self.missing)}; run {export} on the source, then "
+                f"{Command('schema import DIR')} on the target"
             )
         return sentences
 
@@ -139,8 +141,10 @@ class SchemaIdCheck:
     """Compares the ids of both registries, and looks for those that differ in records. Raises the registries' errors.
     `suspects` is empty if the target has every id of the source, and then no record is read."""
 
-    def __init__(self, source: SchemaRegistryClient, target: SchemaRegistryClient) -> None:
-        self._source, self._target = _RegistryIds(source), _RegistryIds(target)
+    def __init__(
+        self, source: SchemaRegistryClient, target: SchemaRegistryClient, source_cluster: AdvisedCluster | None = None
+    ) -> None:
+        self._source, self._target, self._source_cluster = _RegistryIds(source), _RegistryIds(target), source_cluster
         self.suspects = {schema_id for schema_id in self._source.by_id if not self._is_resolved(schema_id)}
         self._in_other_contexts = {
             entry.subject[len(context) :] for entry in self._source.versions if (context := context_of(entry.subject))
@@ -180,7 +184,7 @@ class SchemaIdCheck:
             and (examples is None or self._fit(use.id, examples))
         }
         missing = {schema_id: self._source.by_id[schema_id].subject for schema_id in ids - self._target.by_id.keys()}
-        return UnresolvedIds(missing, ids - missing.keys())
+        return UnresolvedIds(missing, ids - missing.keys(), self._source_cluster)
 
     def _fit(self, schema_id: int, examples: Iterable[bytes]) -> bool:
         """Whether the schema decodes all examples; also True for a schema that cannot be used here."""
@@ -236,7 +240,7 @@ def schema_warnings(
                 warnings += (warning("schema-ids-unreserved", text) for text in shared)
                 differences = wanted_subjects(source, target, mirror.definition, topics).warnings
                 warnings += (warning("subjects-differ", text) for text in differences)
-            warnings += _with_source(reading, SchemaIdCheck(source, target), topics, mirror)
+            warnings += _with_source(reading, SchemaIdCheck(source, target, reading.target), topics, mirror)
     except Cancelled, FailoverRefused:
         raise
     except LogctlError as error:

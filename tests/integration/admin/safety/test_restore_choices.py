@@ -63,14 +63,15 @@ def test_a_named_point_hides_later_points_and_a_damaged_point_is_not_passed_over
     assert logctl.keys("@-copy") == "ab"
 
 
-def test_topics_are_selected_and_a_refused_topic_stops_no_other(logctl, save, restore):
+def test_topics_are_selected_and_a_refused_topic_is_left_out_on_request(logctl, save, restore):
     logctl("topic create @-other")
     logctl(f"{save} --topic @-other")
     for option, code in ("--as @-copy", 2), ("--end-offset 0=1", 2), ("--exclude '*'", 1):
         logctl(f"{restore} {option}", code)
     logctl("topic delete @-other -y")
     assert arguments(logctl, f"{restore} --exclude @")["topic"]["name"] == f"{logctl.topic}-other"
-    logctl(restore, code=4)
+    assert "--allow restore-refused" in logctl(restore, code=5).err
+    logctl(f"{restore} --allow restore-refused")
     logctl("topic delete @-other -y")
     logctl(save)
     assert arguments(logctl, f"{restore} --as @-copy")["source"]["topic"] == logctl.topic

@@ -101,7 +101,8 @@ def test_the_id_of_an_excluded_subject_is_named_with_a_remedy_that_works(case: S
     assert "lacks schema id 2;" in case.preview()
     for command, context in zip(re.findall("`logctl (.*?)`", str(problem)), ("old", "new"), strict=True):
         words = shlex.split(command.replace("DIR", str(tmp_path / "export")))
-        logctl(*words, "-C", context)
+        assert words[-2:] == ["-C", context]
+        logctl(*words)
     assert case.verify(0) == ("equal", None)
     assert "cannot be decoded" not in case.preview()
 

@@ -87,7 +87,7 @@ def test_a_restore_that_may_fill_the_disks_is_refused(topic_plans, volumes, refu
 
 
 def test_a_changelog_is_restored_after_the_definitions(topic_plans):
-    plans = topic_plans({TOTALS.changelog_topic: "1", DEFINITIONS_TOPIC: "3", "sales": "2"}, [])
+    plans, _ = topic_plans({TOTALS.changelog_topic: "1", DEFINITIONS_TOPIC: "3", "sales": "2"}, [])
     assert list(plans) == ["sales", DEFINITIONS_TOPIC, TOTALS.changelog_topic]
 
 

@@ -12,7 +12,9 @@ from unittest.mock import Mock
 import pytest
 from support.generators.mirror_sources import GROUPS, TOPICS, GeneratedSelection, random_selection
 
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.client.admin.offsets import OffsetAndMetadata
+from logctl.common.advice import advising
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.mirror.admin import account_schemas
 from logctl.services.mirror.admin.account_acls import acl_items
@@ -136,15 +138,16 @@ def test_the_suggested_command_leaves_exactly_what_needs_a_decision() -> None:
         generated = world(seed)
         account = generated.account
         try:
-            refuse_undecided(SESSION, DEFINITION, account, set(), None, is_source_lost=False)
+            with advising(ClusterTarget(context="new")):
+                refuse_undecided(SESSION, DEFINITION, account, set(), None, is_source_lost=False)
         except FailoverRefused as refused:
             words = shlex.split(refused.hint.rsplit("run `", 1)[1].removesuffix("`"))
         else:
             assert not account.undecided(), seed
             continue
         refusals += 1
-        assert words[:6] == ["logctl", "mirror", "failover", "old", "--to", "new"], seed
-        left = chosen_items(account, words[7::2])
+        assert (words[:4], words[-2:]) == (["logctl", "mirror", "failover", "old"], ["-C", "new"]), seed
+        left = chosen_items(account, words[5:-2:2])
         assert left <= {item.key for item in account.undecided()}, seed
         decided = account.leaving(left)
         assert not decided.undecided(), seed

@@ -46,7 +46,7 @@ def test_the_status_has_a_row_per_topic_or_partition(monkeypatch, by_partition, 
 def test_verify_compares_schema_ids_only_between_two_registries(monkeypatch, has_two_registries):
     fix_results(monkeypatch, record_schemas, compares_registries=has_two_registries, SchemaIdCheck="check")
     fix_results(monkeypatch, schemas, mirror_registries=())
-    assert verify._schema_id_check(offline_session(), None, None) == ("check" if has_two_registries else None)
+    assert verify._schema_id_check(offline_session(), Mock(), None) == ("check" if has_two_registries else None)
 
 
 @pytest.mark.parametrize(("unmapped", "commands"), [(0, []), (3, ["mirror verify first"])])

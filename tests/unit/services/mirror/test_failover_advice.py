@@ -15,9 +15,9 @@ def test_connector_set_names_the_target_cluster(monkeypatch):
     monkeypatch.setattr(connector_effects, "recognise_topics", lambda *_: {"configs": recognised})
     monkeypatch.setattr(connector_effects, "NewestValues", lambda *_: MagicMock(values=stored))
     monkeypatch.setattr(connector_effects, "find_service", lambda *_: None)
+    found = connector_effects.connector_consequences(MagicMock(), None, MagicMock(has_prefix=False), ["configs"])
     with advising(ClusterTarget(context="standby")):
-        found = [*connector_effects.connector_consequences(MagicMock(), None, MagicMock(has_prefix=False), ["configs"])]
-    assert "registry.url=URL -C standby`" in next(entry.advice for entry in found if "registry" in entry.kind)
+        assert "registry.url=URL -C standby`" in next(entry.advice for entry in found if "registry" in entry.kind)
 
 
 def test_the_group_of_a_query_gets_advice_that_a_query_can_follow():

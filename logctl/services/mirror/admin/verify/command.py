@@ -155,7 +155,8 @@ def _schema_id_check(session: Session, opened: Session, mirror: FoundMirror) -> 
     try:
         if not compares_registries(session, opened, mirror):
             return None
-        return SchemaIdCheck(*mirror_registries(opened, session, Deadline(session.timeout_s, whole=session.deadline)))
+        registries = mirror_registries(opened, session, Deadline(session.timeout_s, whole=session.deadline))
+        return SchemaIdCheck(*registries, opened.target)
     except Cancelled:
         raise
     except LogctlError as error:
