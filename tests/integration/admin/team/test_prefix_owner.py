@@ -143,6 +143,10 @@ def test_the_owners_point_does_not_take_the_teams_topics_for_deleted(site, tmp_p
     assert "hold the state of services: _logctl_journal" in " ".join((plan.out + plan.err).split())
 
 
+def test_the_owner_may_restore_a_copy_without_allowing_harm(site):
+    site.owner("backup restore -C shop --topic shop.orders --as shop.saved --dry-run")
+
+
 def test_the_owner_compacts_a_topic_without_a_right_on_the_cluster(site, monkeypatch):
     monkeypatch.setattr(cleaner_settings, "_DEFAULT_BACKOFF_MS", 100)
     assert "triggered the compaction" in site.owner("compact trigger shop.prices -y -C shop").err
