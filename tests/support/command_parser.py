@@ -45,6 +45,11 @@ def command_of(words: list[str]) -> tuple[Any, list[str]]:
     return command, words
 
 
+def takes_cluster(words: list[str]) -> bool:
+    command, _ = command_of(words)
+    return not hasattr(command, "commands") and any("--context" in option.opts for option in command.params)
+
+
 def suggestion_fault(words: list[str]) -> str | None:
     """Return why the parser would refuse or misread a suggested line. Values may be placeholders, the last option may
     lack its value, and a word with UNKNOWN may stand for any words."""

@@ -2,10 +2,12 @@
 
 import json
 import os
+import re
 import shlex
 from contextlib import contextmanager
 from unittest.mock import patch
 
+from support.command_parser import takes_cluster
 from support.command_runner import run_command
 
 from logctl.admin.journal.journal import Journal
@@ -50,7 +52,11 @@ class Operator:
         self.writes, self.plan_id = [], None
         # No client writes during a command, so a move need not sample the write rates for seconds.
         with self._watching_writes(crash_after), patch("logctl.admin.moves.facts._SAMPLE_S", 0.001):
-            return run_command(*shlex.split(line), stdin=stdin, env=self.environment)
+            result = run_command(*shlex.split(line), stdin=stdin, env=self.environment)
+        advised = (text.split() for text in re.findall(r"`logctl ([^`]+)`", result.out + result.err))
+        astray = [words for words in advised if not {"-b", "-C", "--help"} & {*words} and takes_cluster(words)]
+        assert astray == [], f"the advice of `{line}` does not name the cluster"
+        return result
 
     @contextmanager
     def _watching_writes(self, crash_after):
