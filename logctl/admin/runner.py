@@ -347,7 +347,7 @@ def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAM
         from logctl.admin.moves.journalled import restart_warnings
 
         restarted = restart_warnings(record, run.plan, session.cluster, session.deadline)
-        run.plan = run.plan._replace(warnings=(*restarted, *run.plan.warnings))
+        run.plan = run.plan.with_consequences(restarted)
     return run
 
 
@@ -377,7 +377,8 @@ def resume_plan(
     snapshot = observe(session, plan.wants)
     run = _assessed(_remaining_run(session, plan, snapshot, source, origin, done), plan.wants, snapshot)
     is_unstarted = len(run.due_numbers) == len(plan.steps)
-    if is_unstarted and len((safe := with_safeguards(plan, session)).steps) > len(plan.steps):
+    safe = with_safeguards(plan, session) if is_unstarted else plan
+    if len(safe.steps) > len(plan.steps) or safe.consequences != plan.consequences:
         snapshot = observe(session, safe.wants)  # a safeguard has become necessary since the plan was saved
         return _assessed(_remaining_run(session, safe, snapshot, source, origin, ()), safe.wants, snapshot)
     return run

@@ -424,21 +424,27 @@ def feature_upgrade(levels: Levels = None, *, release: Release = None) -> Operat
     return ChangeFeatures(levels_wanted(levels or {}, release), RAISE, release is not None)
 
 
+_AllowLoss = Annotated[
+    tuple[str, ...], Argument("Accept this kind of harm; metadata-lost does what --unsafe does.", "KIND")
+]
+
+
 @change(actions="feature.update", risk=Risk.DESTRUCTIVE, example={"levels": {"group.version": "0"}})
 def feature_downgrade(
     levels: Levels = None,
     *,
     release: Release = None,
     unsafe: Annotated[bool, Argument("Downgrade the named features even if doing so loses metadata.")] = False,
+    allow: _AllowLoss = (),
 ) -> Operation:
     """Downgrade feature levels.
 
     Replaces kafka-features downgrade.
     """
-    from logctl.admin.nodes.features import LOWER, LOWER_EVEN_SO, ChangeFeatures, levels_wanted
+    from logctl.admin.nodes.features import ChangeFeatures, levels_wanted, lowering
 
     wanted = levels_wanted(levels or {}, release)
-    return ChangeFeatures(wanted, LOWER_EVEN_SO if unsafe else LOWER, release is not None)
+    return ChangeFeatures(wanted, lowering(unsafe, allow), release is not None)
 
 
 @change(actions="feature.update", risk=Risk.DESTRUCTIVE, example={"features": ["group.version"]})
@@ -448,14 +454,15 @@ def feature_disable(
     ] = (),
     *,
     unsafe: Annotated[bool, Argument("Disable the named features even if doing so loses metadata.")] = False,
+    allow: _AllowLoss = (),
 ) -> Operation:
     """Disable features by setting their level to 0.
 
     Replaces kafka-features disable.
     """
-    from logctl.admin.nodes.features import LOWER, LOWER_EVEN_SO, ChangeFeatures
+    from logctl.admin.nodes.features import ChangeFeatures, lowering
 
-    return ChangeFeatures(dict.fromkeys(features, 0), LOWER_EVEN_SO if unsafe else LOWER)
+    return ChangeFeatures(dict.fromkeys(features, 0), lowering(unsafe, allow))
 
 
 @change(actions="voter.add node-settings.edit", example={"node": 4, "listener": ["CONTROLLER://10.0.0.4:9093"]})

@@ -234,7 +234,6 @@ def decommission(
     A spare node takes over the vote first, with a restart if it lacks the role controller. Stop any other node
     yourself, then repeat the command. --timeout is the longest time without progress.
     """
-    from logctl.admin.changes.warned import warned
     from logctl.admin.moves.continuation import ContinuableRequest
     from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.nodes.decommission import Decommission
@@ -243,9 +242,9 @@ def decommission(
 
     pace = pace_or_default(throttle, batch, per_broker, allow)
     operation = Decommission(node, drain, pace=pace, if_exists=if_exists)
-    of_moves = {"--throttle": throttle, "--per-broker": per_broker != PER_BROKER, "--batch": batch, "--allow": allow}
+    of_moves = {"--throttle": throttle, "--per-broker": per_broker != PER_BROKER, "--batch": batch}
     warnings = () if drain else unused("without --drain", of_moves)
-    return ContinuableRequest(warned(AnyNodeDecommission(DecommissionHere(operation, data)), warnings))
+    return ContinuableRequest(AnyNodeDecommission(DecommissionHere(operation._replace(warnings=warnings), data)))
 
 
 @change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
@@ -569,10 +568,9 @@ def renew_certificates(
     Nodes of the bundled engine load the certificate while they run. Apache Kafka nodes are restarted one at a time,
     with the checks of `logctl node restart`. The command verifies that each listener presents the new certificate.
     """
-    from logctl.admin.changes.warned import warned
     from logctl.admin.remote.renewal import RenewalRequest
     from logctl.admin.remote.rolling_requests import rolling_options
 
-    request = RenewalRequest(nodes, days, ca, not no_restart, rolling_options(blocking, node_timeout))
     of_restarts = {"--blocking": blocking, "--node-timeout": node_timeout}
-    return warned(request, unused("with --no-restart", of_restarts) if no_restart else ())
+    unused_options = unused("with --no-restart", of_restarts) if no_restart else ()
+    return RenewalRequest(nodes, days, ca, not no_restart, rolling_options(blocking, node_timeout), unused_options)

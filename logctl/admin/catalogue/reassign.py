@@ -129,7 +129,7 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     for sentence in operation.goal.unused_warnings() if operation.goal else ():
         session.front_end.warn(sentence)
     schedule, report = operation.previewed(session)
-    report["gates"] = [{"gate": closed.gate, "sentence": closed.sentence} for closed in schedule.closed]
+    report["gates"] = [{"gate": closed.kind, "sentence": closed.message} for closed in schedule.closed]
     if save is not None:
         write_reassignment(save, schedule.moves)
         pace = f"--throttle {quote(arguments['throttle'])}"
@@ -137,6 +137,8 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
             pace += f" --per-broker {arguments['per_broker']}"
         if arguments["batch"] is not None:
             pace += f" --batch {arguments['batch']}"
+        if any(len(move.after) < len(move.before) for move in schedule.moves):
+            pace += " --allow fewer-replicas"  # the file does not say that the lower factor was asked for
         session.front_end.note(
             f"the reassignment plan was saved, but not started; next: logctl reassign execute {quote(save)} {pace}"
         )

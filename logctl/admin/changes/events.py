@@ -34,9 +34,7 @@ class ChangeOverwritten(OperationFailed):
 
 
 class GateRefusal(Declined):
-    """A step was not started, because its health checks did not pass. `allowable`: the gates that --allow opens."""
-
-    allowable: tuple[str, ...] = ()
+    """A step was not started, because its health checks did not pass."""
 
 
 class ExplainedOutcomes(dict[Resource, LogctlError | None]):

@@ -1,10 +1,12 @@
-"""Completes a new plan so that its moves do not stop writes with acks=all, or refuses the plan."""
+"""Completes a new plan so that its moves do not stop writes with acks=all, or closes the gate min-isr."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import filterfalse
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.risk import Risk
@@ -14,9 +16,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.effects.forecast import TopicForecast
 from logctl.admin.effects.topic_reader import TopicReader
 from logctl.admin.journal.cluster_plans import cluster_plans
-from logctl.admin.moves.gates import ClosedGate, pass_gates
 from logctl.admin.moves.journalled import grid_moves
-from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.lowered_minimum import (
     LOWER_MIN_ISR,
     MINIMUMS,
@@ -31,6 +31,7 @@ from logctl.admin.moves.lowered_minimum import (
     restoring_step,
     topics_text,
 )
+from logctl.admin.moves.step_check import allowed_gates, with_gates
 from logctl.admin.rules.plan_check import rules_check
 from logctl.client.admin.configs import Entity
 from logctl.client.admin.partition_offsets import spots_at
@@ -43,11 +44,13 @@ _IDLE_MS: Final = 3_600_000
 
 def with_lowered_minimums(plan: Plan, session: Session) -> Plan:
     """Return the plan with its moves between the steps of `moves/lowered_minimum.py`, where these are needed. Any
-    such steps that the plan has are planned again. Raises Declined for a minimum that cannot be lowered."""
+    such steps that the plan has are planned again. A minimum that cannot be lowered closes the gate min-isr."""
     earlier = [step for step in plan.steps if step.action in (LOWER_MIN_ISR, RESTORE_MIN_ISR)]
     steps = [step for step in plan.steps if step not in earlier]
     waves = [number for number, step in enumerate(steps) if step.action == "replicas.move"]
     fewest = _fewest_replicas(plan) if waves and not steps[waves[0]].arguments.get("hands_over") else {}
+    if any(map(_is_own_gate, plan.consequences)):
+        plan = plan._replace(consequences=tuple(filterfalse(_is_own_gate, plan.consequences)))
     if not (earlier or fewest):
         return plan
     unrestored = open_lowerings(cluster_plans(session.cluster), session.cluster, session.deadline)
@@ -55,7 +58,8 @@ def with_lowered_minimums(plan: Plan, session: Session) -> Plan:
     lowered = dict(_lowerings(fewest, left, steps[: waves[0]], session)) if fewest else {}
     if lowered and (obstacles := _obstacles(lowered, plan, session)):
         idle = _idle_topics(obstacles, plan, session)
-        _pass_gate({topic: reason for topic, reason in obstacles.items() if topic not in idle}, plan, steps[waves[0]])
+        closed = _closed_gates({topic: reason for topic, reason in obstacles.items() if topic not in idle})
+        plan = with_gates(plan, closed, allowed_gates(plan, steps[waves[0]]))
         lowered = {topic: lowering for topic, lowering in lowered.items() if topic not in obstacles}
     leftovers = {topic: left[topic] for step in earlier for topic in step.arguments["topics"] if topic in left}
     changes = [change for change in plan.changes if change.resource != MINIMUMS]
@@ -142,21 +146,23 @@ def _idle_topics(topics: Collection[str], plan: Plan, session: Session) -> set[s
     return set(topics).difference(topic for topic, _ in (*written, *recent.failures))
 
 
-def _pass_gate(obstacles: Mapping[str, str], plan: Plan, wave: Step) -> None:
-    """Raise Declined unless the operator accepts that writes stop."""
+def _closed_gates(obstacles: Mapping[str, str]) -> list[Consequence]:
+    """Return a warning that writes stop, for each reason for which the minimum cannot be lowered."""
     topics = {reason: [topic for topic in obstacles if obstacles[topic] == reason] for reason in obstacles.values()}
-    closed = [
-        ClosedGate(
+    return [
+        warning(
             "min-isr",
             f"{topics_text(names)} would refuse writes with acks=all during the move unless {SETTING} is lowered "
             f"meanwhile, and {reason}",
+            f"move the partitions with the right to lower {SETTING}",
+            unwritable_topics=names,
         )
         for reason, names in topics.items()
     ]
-    if plan.undoes:
-        rollback = f"run `logctl reassign rollback {plan.undoes} {{}}`"
-        pass_gates(closed, (), rollback if "undoes" in wave.arguments else "repeat the original command and add {}")
-    pass_gates(closed, wave.arguments.get("allowed", GATES))
+
+
+def _is_own_gate(consequence: Consequence) -> bool:
+    return consequence.kind == "min-isr" and "unwritable_topics" in consequence.fields
 
 
 MIN_ISR_KIND: Final = ResourceKind(

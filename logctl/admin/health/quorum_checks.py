@@ -99,11 +99,11 @@ def quorum_voters(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
         may_fail = f"it tolerates {counted(count // 2 - 1, 'failed voter')}, the same as a quorum of {count - 1}"
         sentence = f"{count} voters in the metadata quorum: {may_fail}"
         yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, _more_voters(view, quorum))
-    for sentence in rack_warnings([voter.node_id for voter in quorum.voters], view.brokers):
+    for crowded in rack_warnings([voter.node_id for voter in quorum.voters], view.brokers):
         hint = (
             f"give a controller in another rack a vote with {Command('cluster quorum-add')}, then run `quorum-remove`"
         )
-        yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, hint)
+        yield finding_of(FindingSeverity.INFO, CLUSTER, crowded.message, hint)
 
 
 _ENOUGH_VOTERS: Final = 3

@@ -9,6 +9,8 @@ from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.consequence_classes import allowed_kinds
 from logctl.admin.changes.effect import always
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
@@ -26,7 +28,6 @@ from logctl.admin.moves.leftovers import (
     minimum_restoration,
     restoration,
 )
-from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, move_state
 from logctl.admin.moves.wave_run import move_replicas
 from logctl.admin.partitions.partitions import parse_place, place_text
@@ -37,7 +38,7 @@ from logctl.common.errors import UsageError
 
 class CancelArguments(TypedDict):
     partitions: list[list[Any]]  # [topic, partition]
-    allowed: NotRequired[list[str]]  # the gates that only warn
+    allowed: NotRequired[list[str]]  # the allowed kinds of harm
 
 
 class CancelMoves(NamedTuple):
@@ -49,7 +50,7 @@ class CancelMoves(NamedTuple):
 
     def check(self) -> None:
         """Raises UsageError."""
-        check_gates(self.allowed)
+        allowed_kinds(self.allowed)
         if self.places is not None and not self.places:
             hint = "name the partitions as TOPIC or TOPIC:PARTITION, or give --all"
             raise UsageError("no partition was named", hint)
@@ -68,7 +69,9 @@ class CancelMoves(NamedTuple):
         ]
         warnings = *_order_warnings(chosen), *foreign_throttle_warnings(snapshot)
         changes = tuple(Change(_move(one), dict(moving[place_text(one.place)]), None) for one in chosen)
-        cancelled = Plan("", changes, (_step(chosen, self.allowed),) if chosen else (), warnings=warnings)
+        allowed = allowed_kinds(self.allowed)
+        steps = (_step(chosen, sorted(allowed)),) if chosen else ()
+        cancelled = Plan("", changes, steps, consequences=warnings, allowed=allowed)
         title = f"cancel {counted(len(chosen), 'reassignment')}"
         minimums = Plan("") if self.keeps_throttles else minimum_restoration(snapshot, (one.place for one in chosen))
         plan = merge_plans(title, (cancelled, minimums, self._restoration(snapshot, chosen)))
@@ -87,7 +90,7 @@ class CancelMoves(NamedTuple):
         places = {one.place for one in chosen}
         running = (one for one in claims_in(snapshot) if one.is_running and places.intersection(one.claim.places))
         # The process of such a plan removes its throttle, but only from the brokers that answer.
-        return plan._replace(warnings=(*plan.warnings, *restoration(running).warnings))
+        return plan.with_consequences(restoration(running).consequences)
 
     def _means(self, topic: str, number: int) -> bool:
         if self.places is None:
@@ -96,17 +99,21 @@ class CancelMoves(NamedTuple):
         return numbers is None or number in numbers
 
 
-def _order_warnings(chosen: list[HeldPartition]) -> tuple[str, ...]:
+def _order_warnings(chosen: list[HeldPartition]) -> tuple[Consequence, ...]:
     """Kafka lists the replicas that a reassignment removes last, and a cancellation keeps that order."""
     reordered = [one for one in chosen if len(one.settled) > 1 and not {*one.target}.issuperset(one.settled)]
     if not reordered:
         return ()
-    return (
+    names = [place_text(one.place) for one in reordered]
+    message = (
         "after a cancellation, the replicas that were to be removed come last in the replica list, which can change "
-        f"the preferred leader of {first_names(place_text(one.place) for one in reordered)}; `logctl reassign "
-        f"rollback last` reverts the whole reassignment and restores the replica order, and `logctl reassign execute "
-        f"--leaders` balances the leaders",
+        f"the preferred leader of {first_names(names)}"
     )
+    advice = (
+        "`logctl reassign rollback last` reverts the whole reassignment and restores the replica order, and "
+        "`logctl reassign execute --leaders` balances the leaders"
+    )
+    return (warning("replica-order", message, advice, partitions=names),)
 
 
 def _move(one: HeldPartition) -> Resource:

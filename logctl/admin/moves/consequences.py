@@ -56,7 +56,11 @@ def moved_replica_consequences(plan: Plan, session: Session) -> Iterator[Consequ
         )
     steps = [step.arguments for step in plan.steps if step.action == "replicas.move"]
     stated = {topic for arguments in steps for topic in arguments.get("factor_topics", ())}
-    yield from placement_consequences([*moves.values()], with_min_isr(snapshot, plan), stated)
+    if plan.undoes or "undoes" in steps[0]:  # an undo asks for the earlier replicas
+        stated = {*topics}
+    has_rack_gate = any(entry.kind == "racks" and "partitions" in entry.fields for entry in plan.consequences)
+    placement = placement_consequences([*moves.values()], with_min_isr(snapshot, plan), stated)
+    yield from (entry for entry in placement if not (has_rack_gate and entry.kind == "racks-lost"))
     lowered = {topic for step in plan.steps if step.action == LOWER_MIN_ISR for topic in step.arguments["topics"]}
     final = facts_of(with_min_isr(snapshot, plan)).min_isr  # a plan sets a lower minimum before its moves
     during = {topic: min(count, final[topic]) for topic, count in facts.min_isr.items() if topic not in lowered}
@@ -91,7 +95,8 @@ def broker_load_consequences(plan: Plan, session: Session) -> Iterator[Consequen
         return
     period_ms = next((step.arguments["rates_ms"] for step in plan.steps if "rates_ms" in step.arguments), None)
     snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS), hidden=True))
-    yield from (note("hidden-topics", text) for text in hidden_notes(snapshot) if text not in plan.warnings)
+    if all(entry.kind != "balance-partial" for entry in plan.consequences):
+        yield from (note("hidden-topics", text) for text in hidden_notes(snapshot))
     facts, partitions = facts_of(snapshot), every_partition(snapshot)
     brokers = brokers_before_after(snapshot, partitions, after)
     if len(by_topic(after)) > 1 or len(after) > _FEW_PARTITIONS:

@@ -1,13 +1,12 @@
-"""What speaks against starting or cancelling moves. A gate is a function that yields a sentence for what it finds."""
+"""What speaks against starting or cancelling moves. A gate is a kind of harm; its function yields a warning."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import NamedTuple
+from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, warning
-from logctl.admin.changes.events import GateRefusal
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.listings.units import rate_text, size_text
 from logctl.admin.listings.wording import counted
@@ -22,27 +21,9 @@ from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import OperationFailed
 
-
-class ClosedGate(NamedTuple):
-    """`is_consequence`: a plan that is allowed through the gate has a consequence that says the same."""
-
-    gate: str
-    sentence: str
-    is_consequence: bool = False
-
-
-def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str], way: str = "add {}") -> tuple[str, ...]:
-    """Return the sentences as warnings. Raises Declined for a gate that is not allowed; `way` takes its flag."""
-    refusing = [one for one in closed if one.gate not in allowed]
-    if refusing:
-        gates = tuple(dict.fromkeys(one.gate for one in refusing))
-        flags = " ".join(f"--allow {gate}" for gate in gates)
-        ways = ["raise --throttle" for one in refusing if one.gate == "slow-throttle"]
-        hint = "; ".join([*ways, f"to proceed anyway, {way.format(flags)}"])
-        refusal = GateRefusal("; ".join(one.sentence for one in refusing), hint)
-        refusal.allowable = gates
-        raise refusal
-    return tuple(one.sentence for one in closed if not one.is_consequence)
+_WAIT_FOR_MOVE: Final = "wait until that reassignment has ended"
+_WAIT_FOR_SYNC: Final = "wait until the replicas are in sync"
+_START_BROKERS: Final = "start the brokers that are down"
 
 
 def closed_gates(
@@ -51,7 +32,7 @@ def closed_gates(
     fixed_bytes_per_s: int | None = None,
     *,
     rolls_back: bool = False,
-) -> list[ClosedGate]:
+) -> list[Consequence]:
     """Return what speaks against giving the partitions these replicas. `rolls_back`: the waves take back the running
     reassignments of their partitions. Raises Declined without a leader, and OperationFailed for a stopped broker."""
     facts, partitions, running = facts_of(snapshot), every_partition(snapshot), snapshot.brokers
@@ -95,23 +76,26 @@ def move_of(held: HeldPartition, replicas: tuple[int, ...], facts: MoveFacts) ->
     return ReplicaMove(held.place, held.settled, replicas, -1 if leader is None else leader, size, rate)
 
 
-def _other_runs(snapshot: Snapshot, own: Collection[TopicPartition]) -> Iterator[ClosedGate]:
+def _other_runs(snapshot: Snapshot, own: Collection[TopicPartition]) -> Iterator[Consequence]:
     if names := first_names(sorted({*(snapshot.states.get(MOVES) or {})}.difference(map(place_text, own)))):
-        yield ClosedGate("moving", f"another reassignment is running for {names}")
+        yield warning("moving", f"another reassignment is running for {names}", _WAIT_FOR_MOVE)
     elif elsewhere := running_elsewhere(claims_in(snapshot)):
-        yield ClosedGate("moving", elsewhere[0])
+        yield warning("moving", elsewhere[0], _WAIT_FOR_MOVE)
     elif running := [one.claim.plan_id for one in claims_in(snapshot) if one.is_running]:
-        yield ClosedGate("moving", f"another process is running reassignment {running[0]}")
+        yield warning("moving", f"another process is running reassignment {running[0]}", _WAIT_FOR_MOVE)
 
 
-def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Collection[int]) -> Iterator[ClosedGate]:
+def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Collection[int]) -> Iterator[Consequence]:
     """Yield the gates for replicas that are down or behind. Replicas that the moves remove do not count, nor do the
     offline partitions of a broker that the moves replace."""
     after = {move.place: move.after for move in moves}
     kept = [(one, after.get(one.place, one.target)) for one in partitions]
     if down := sorted({broker for replicas in after.values() for broker in replicas if broker not in running}):
-        yield ClosedGate(
-            "broker-down", f"brokers in the target replica assignment are down: {first_names(map(str, down))}"
+        yield warning(
+            "broker-down",
+            f"brokers in the target replica assignment are down: {first_names(map(str, down))}",
+            _START_BROKERS,
+            brokers=down,
         )
     leaving = {broker for move in moves for broker in move.removing}
     unmoved = [one for one in partitions if one.place not in after and {*one.target}.difference(running)]
@@ -122,15 +106,15 @@ def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Coll
     ]
     if others := sorted({broker for one in unmoved for broker in one.target if broker not in running} - {*down}):
         sentence = f"brokers that hold partitions outside this reassignment are down: {first_names(map(str, others))}"
-        yield ClosedGate("broker-down", f"{sentence} ({_names(unmoved)})")
+        yield warning("broker-down", f"{sentence} ({_names(unmoved)})", _START_BROKERS, brokers=others)
     behind = [one for one, replicas in kept if any(broker in running and broker in replicas for broker in one.lagging)]
     if behind:
-        yield ClosedGate("under-replicated", f"partitions are under-replicated: {_names(behind)}")
+        yield warning("under-replicated", f"partitions are under-replicated: {_names(behind)}", _WAIT_FOR_SYNC)
 
 
 def rack_gates(
     moves: Wave, racks: Mapping[int, str | None], fenced_racks: Mapping[int, str | None]
-) -> Iterator[ClosedGate]:
+) -> Iterator[Consequence]:
     """Yield the closed gates for racks. `racks`: of the running brokers. A stopped broker whose rack is not reported
     may have been in any rack."""
     known = {**fenced_racks, **racks}
@@ -143,15 +127,22 @@ def rack_gates(
     without = [str(broker) for broker, rack in sorted(racks.items()) if rack is None]
     if 0 < len(without) < len(racks):
         rackless = f"broker{'s' * (len(without) > 1)} {first_names(without)}"
-        yield ClosedGate("racks", f"only some brokers have a rack: broker.rack is not set on {rackless}")
+        yield warning(
+            "racks",
+            f"only some brokers have a rack: broker.rack is not set on {rackless}",
+            "set broker.rack on all brokers",
+        )
     if fewer := in_fewer_racks(moves, known):
         sentence = f"the replicas of these partitions would be in fewer racks than now: {_names(fewer)}"
-        yield ClosedGate("racks", sentence, is_consequence=True)
+        yield warning(
+            "racks", sentence, "choose brokers in more racks", partitions=[place_text(move.place) for move in fewer]
+        )
     elif len(without) < len(racks) and (doubtful := [move for move in moves if may_lose_rack(move)]):
-        yield ClosedGate(
+        yield warning(
             "racks",
             "the cluster does not report the rack of a stopped broker, and these partitions may end up in fewer racks "
             f"than now: {_names(doubtful)}",
+            _START_BROKERS,
         )
 
 
@@ -166,14 +157,18 @@ def in_fewer_racks(moves: Wave, racks: Mapping[int, str | None]) -> Wave:
     ]
 
 
-def min_isr_gate(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[ClosedGate]:
+def min_isr_gate(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Consequence]:
     if short := [move for move in moves if len(move.after) < min(len(move.before), min_isr.get(move.place[0], 1))]:
         sentence = f"partitions would have fewer replicas than min.insync.replicas: {_names(short)}"
-        yield ClosedGate("min-isr", sentence, is_consequence=True)
+        yield warning("min-isr", sentence, "keep more replicas, or first lower min.insync.replicas")
     fewer = (move for move in moves if len(move.after) < len(move.before))
     if unknown := [move for move in fewer if min_isr.get(move.place[0]) == UNREADABLE]:
         reason = "this user cannot read the topics' min.insync.replicas"
-        yield ClosedGate("min-isr", f"partitions would have fewer replicas than now, and {reason}: {_names(unknown)}")
+        yield warning(
+            "min-isr",
+            f"partitions would have fewer replicas than now, and {reason}: {_names(unknown)}",
+            "run the command as a user with DescribeConfigs on the topics",
+        )
 
 
 def blocked_writes(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Consequence]:
@@ -202,7 +197,7 @@ def blocked_writes(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Conseque
         )
 
 
-def disk_gate(without_room: Wave, sharing: Collection[tuple[int, ...]]) -> Iterator[ClosedGate]:
+def disk_gate(without_room: Wave, sharing: Collection[tuple[int, ...]]) -> Iterator[Consequence]:
     """Yield the gate for moves without room. `sharing`: the sets of brokers that share a volume."""
     needed: Counter[int] = Counter()
     for move in without_room:
@@ -215,27 +210,34 @@ def disk_gate(without_room: Wave, sharing: Collection[tuple[int, ...]]) -> Itera
         for brokers in sharing:
             if needed.keys() & brokers:
                 sentence += f", and brokers {first_names(map(str, brokers))} share a volume"
-        yield ClosedGate("disk", f"{sentence}; replicas that have just left a broker keep their space for a minute")
-
-
-def throttle_gate(waves: Sequence[Wave], bytes_per_s: int | None) -> Iterator[ClosedGate]:
-    if bytes_per_s and bytes_per_s <= (ingress := max(map(ingress_bytes_per_s, waves), default=0)):
-        yield ClosedGate(
-            "slow-throttle",
-            f"the reassignment never finishes with a throttle of {rate_text(bytes_per_s)}: one broker needs "
-            f"{rate_text(ingress)} just to replicate new records of the moving partitions",
+        yield warning(
+            "disk",
+            f"{sentence}; replicas that have just left a broker keep their space for a minute",
+            "free disk space, or choose other brokers",
+            brokers=sorted(needed),
         )
 
 
-def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> Iterator[ClosedGate]:
+def throttle_gate(waves: Sequence[Wave], bytes_per_s: int | None) -> Iterator[Consequence]:
+    if bytes_per_s and bytes_per_s <= (ingress := max(map(ingress_bytes_per_s, waves), default=0)):
+        yield warning(
+            "slow-throttle",
+            f"the reassignment never finishes with a throttle of {rate_text(bytes_per_s)}: one broker needs "
+            f"{rate_text(ingress)} just to replicate new records of the moving partitions",
+            "raise --throttle",
+            needed_bytes_per_second=ingress,
+        )
+
+
+def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> Iterator[Consequence]:
     """Yield the gates that refuse a cancellation. A cancellation deletes the new replicas, which may be the better ones
     by now."""
     if down := [one for one in moving if any(broker not in running for broker in one.settled)]:
         sentence = f"cancelling the reassignment would return partitions to brokers that are down: {_names(down)}"
-        yield ClosedGate("broker-down", sentence)
+        yield warning("broker-down", sentence, _START_BROKERS)
     if behind := [one for one in moving if any(broker in running for broker in one.lagging)]:
         sentence = f"cancelling the reassignment would return partitions to out-of-sync replicas: {_names(behind)}"
-        yield ClosedGate("under-replicated", sentence)
+        yield warning("under-replicated", sentence, _WAIT_FOR_SYNC)
 
 
 def _names(partitions: Wave | Sequence[HeldPartition]) -> str:

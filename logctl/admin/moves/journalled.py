@@ -8,6 +8,7 @@ from functools import partial
 from itertools import dropwhile
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview_tables import PreviewTable
 from logctl.admin.journal.cluster_plans import cluster_plans
@@ -70,7 +71,9 @@ def _cancelled_by(plan: Plan) -> set[TopicPartition]:
     return {(topic, number) for step in steps for topic, number in step.arguments["partitions"]}
 
 
-def restart_warnings(record: JournalledPlan, due: Plan, cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
+def restart_warnings(
+    record: JournalledPlan, due: Plan, cluster: Cluster, deadline: Deadline
+) -> tuple[Consequence, ...]:
     """Return a warning if the `due` steps of a reassignment start moves again that a later plan has cancelled."""
     if not (places := {target.place for target in targets_of_plan(due)}):
         return ()
@@ -78,10 +81,12 @@ def restart_warnings(record: JournalledPlan, due: Plan, cluster: Cluster, deadli
     cancelled = {place for other in later if other.done for place in places & _cancelled_by(other.plan())}
     if not (cancelled and (resting := cancelled.difference(under_way(cluster, cancelled, deadline)))):
         return ()
-    return (
-        f"the reassignment of {first_names(map(place_text, sorted(resting)))} was cancelled, and continuing plan "
-        f"{record.plan_id} starts it again; to remove only a remaining throttle, run `logctl reassign throttle clear`",
+    names = [*map(place_text, sorted(resting))]
+    message = (
+        f"the reassignment of {first_names(names)} was cancelled, and continuing plan {record.plan_id} starts it again"
     )
+    advice = "to remove only a remaining throttle, run `logctl reassign throttle clear`"
+    return (warning("cancelled-move-resumed", message, advice, partitions=names),)
 
 
 def targets_of(record: JournalledPlan) -> tuple[TargetReplicas, ...]:

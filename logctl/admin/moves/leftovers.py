@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
@@ -153,16 +154,17 @@ def unclaimed_settings(snapshot: Snapshot) -> ThrottleSettings:
     return dict((snapshot.states.get(UNCLAIMED) or {}).get("settings", {}))
 
 
-def foreign_throttle_warnings(snapshot: Snapshot) -> tuple[str, ...]:
+def foreign_throttle_warnings(snapshot: Snapshot) -> tuple[Consequence, ...]:
     """Return a warning if brokers have rates that no plan of this journal has set."""
     brokers = broker_rates(unclaimed_settings(snapshot))
     if not brokers:
         return ()
-    return (
+    message = (
         f"the replication throttle on broker{'s' * (len(brokers) > 1)} {first_names(brokers)} stays at "
         f"{rate_text(min(brokers.values()))}: it was set by hand, by another tool, or by logctl from another user or "
-        "machine; `logctl reassign throttle clear --all` removes it",
+        "machine"
     )
+    return (warning("foreign-throttle", message, "`logctl reassign throttle clear --all` removes it"),)
 
 
 def running_elsewhere(claims: Iterable[OpenClaim]) -> list[str]:
@@ -180,8 +182,11 @@ def restoration(claims: Iterable[OpenClaim]) -> Plan:
     for entry in claims:
         claim = entry.claim
         warnings += [
-            f"broker {broker} does not answer and keeps the replication throttle of reassignment {claim.plan_id}; "
-            "run `logctl reassign throttle clear` once the broker is running"
+            warning(
+                "throttle-stays",
+                f"broker {broker} does not answer and keeps the replication throttle of reassignment {claim.plan_id}",
+                "run `logctl reassign throttle clear` once the broker is running",
+            )
             for broker in entry.unreachable
         ]
         sentence = f"remove the throttles of reassignment {claim.plan_id}"
@@ -198,7 +203,7 @@ def restoration(claims: Iterable[OpenClaim]) -> Plan:
         lift = Undo(restore_throttles.name, sentence, ClaimArguments(claim=claim._asdict()), risk)
         changes.append(Change(claim.resource, {}, {}))
         steps.append(Step(*lift, (claim.resource,), lift))
-    return Plan("", tuple(changes), tuple(steps), warnings=tuple(warnings))
+    return Plan("", tuple(changes), tuple(steps), consequences=tuple(warnings))
 
 
 def minimum_restoration(

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.consequence_classes import allowed_kinds
 from logctl.common.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.common.errors import UsageError
 
@@ -15,7 +17,8 @@ _FASTEST_BYTES_PER_S: Final = 1 << 62
 
 class MoveLimits(NamedTuple):
     """`bytes_per_s`: what each broker may send, and take, for the move; `adapts`: that is only the beginning. `at_once`
-    and `per_broker`: how many partitions move at the same time. None: no limit. `allowed`: gates that only warn.
+    and `per_broker`: how many partitions move at the same time. None: no limit. `allowed`: the allowed kinds of harm.
+
     `is_default`: the command was given no --throttle, and runs unthrottled for a user who may not set throttles."""
 
     bytes_per_s: int | None = None
@@ -32,17 +35,13 @@ class MoveLimits(NamedTuple):
                 "the number of partitions to move at a time must be 1 or more",
                 "use only values of 1 or more for --batch and --per-broker",
             )
-        check_gates(self.allowed)
+        allowed_kinds(self.allowed)
 
-    def warnings(self) -> tuple[str, ...]:
-        rate = self.bytes_per_s
-        return (small_rate_warning("--throttle", rate, "the move"),) if rate is not None and is_small_rate(rate) else ()
-
-
-def check_gates(names: Collection[str]) -> None:
-    for name in names:
-        if name not in GATES:
-            raise UsageError(f"--allow {name}: unknown safety check", f"valid checks: {', '.join(GATES)}")
+    def consequences(self) -> tuple[Consequence, ...]:
+        """Return a warning if the rate is so small that its unit may have been forgotten."""
+        if (rate := self.bytes_per_s) is None or not is_small_rate(rate):
+            return ()
+        return (warning("small-throttle", small_rate_warning("--throttle", rate, "the move"), bytes_per_second=rate),)
 
 
 def parse_rate(text: str) -> int:
@@ -62,7 +61,7 @@ def pace_of(
     throttle: str | None, batch: int | None, per_broker: int | None = None, allowed: Collection[str] = GATES
 ) -> MoveLimits:
     """Return the limits of a move. `throttle`: a rate, 'auto' or 'none'. Raises UsageError."""
-    limits = MoveLimits(None, batch, per_broker, throttle == "auto", tuple(sorted(set(allowed))))
+    limits = MoveLimits(None, batch, per_broker, throttle == "auto", tuple(sorted(allowed_kinds(allowed))))
     if throttle is None or throttle == "none":
         return limits
     return limits._replace(bytes_per_s=AUTO_START_BYTES_PER_S if limits.adapts else parse_rate(throttle))

@@ -12,6 +12,8 @@ from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.consequence_classes import allowed_kinds
 from logctl.admin.changes.effect import always
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
@@ -22,10 +24,8 @@ from logctl.admin.moves.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.moves.balance.planner import balance
 from logctl.admin.moves.estimate import CopyHistory
 from logctl.admin.moves.facts import DISKS, RESERVE_PERCENT, MoveFacts, facts_of, is_open, room_of
-from logctl.admin.moves.gates import ClosedGate, pass_gates
 from logctl.admin.moves.held import chosen_partitions, first_names, refuse_unknown
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, restoration, unclaimed_settings
-from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.owned_throttles import claim_of, throttled
 from logctl.admin.moves.reassignments import TargetReplicas, deleted_partitions
 from logctl.admin.moves.throttles import LOG_DIR_RATE
@@ -55,7 +55,7 @@ class MoveBetweenLogDirs(NamedTuple):
     allowed: Collection[str]
 
     def check(self) -> None:
-        check_gates(self.allowed)
+        allowed_kinds(self.allowed)
         if bool(self.places) != bool(self.to):
             raise UsageError(
                 "the partitions to move and their target log directory (--to) must be given together",
@@ -71,10 +71,9 @@ class MoveBetweenLogDirs(NamedTuple):
         refuse_unknown(self.broker, snapshot)
         facts, others = facts_of(snapshot), claims_in(snapshot)
         log_dirs = [one for one in facts.log_dirs if one.broker == self.broker]
-        wanted = (
-            dict.fromkeys(self._held(snapshot), self.to) if self.to else _levelled(log_dirs, "disk" in self.allowed)
-        )
-        plan = _plan(self.broker, wanted, facts, self.allowed)
+        allowed = allowed_kinds(self.allowed)
+        wanted = dict.fromkeys(self._held(snapshot), self.to) if self.to else _levelled(log_dirs, "disk" in allowed)
+        plan = _plan(self.broker, wanted, facts).allowing(*allowed)
         if self.bytes_per_s is not None and plan.steps:
             claim = claim_of(unclaimed_settings(snapshot), wanted, [self.broker], self.bytes_per_s, [LOG_DIR_RATE])
             plan = throttled(plan, claim, replaces=bool(others))
@@ -114,24 +113,23 @@ def _levelled(log_dirs: Sequence[BrokerLogDir], any_disk: bool) -> Paths:
     return {place: usable[number].path for place, (number,) in found.moved.items()}
 
 
-def moves_in_file(targets: Iterable[TargetReplicas], facts: MoveFacts, allowed: Collection[str]) -> Plan:
+def moves_in_file(targets: Iterable[TargetReplicas], facts: MoveFacts) -> Plan:
     """Return the steps for the `log_dirs` of a reassignment, once its replicas are on their brokers."""
     wanted: dict[int, dict[TopicPartition, str]] = {}
     for target in targets:
         for broker, path in zip(target.replicas, target.log_dirs, strict=False):
             if path != "any":
                 wanted.setdefault(broker, {})[target.place] = path
-    return merge_plans("", [_plan(broker, paths, facts, allowed) for broker, paths in sorted(wanted.items())], None)
+    return merge_plans("", [_plan(broker, paths, facts) for broker, paths in sorted(wanted.items())], None)
 
 
-def _plan(broker: int, wanted: Paths, facts: MoveFacts, allowed: Collection[str]) -> Plan:
+def _plan(broker: int, wanted: Paths, facts: MoveFacts) -> Plan:
     log_dirs = [one for one in facts.log_dirs if one.broker == broker]
     now = _paths(log_dirs)
     wanted = {place: path for place, path in sorted(wanted.items()) if now.get(place) != path}
     if not wanted:
         return Plan("")
-    warnings = pass_gates(_without_room(broker, wanted, log_dirs, facts), allowed)
-    return log_dir_plan(broker, wanted, now)._replace(warnings=warnings)
+    return log_dir_plan(broker, wanted, now).with_consequences(_without_room(broker, wanted, log_dirs, facts))
 
 
 def log_dir_plan(broker: int, wanted: Paths, now: Paths) -> Plan:
@@ -154,7 +152,7 @@ def log_dir_plan(broker: int, wanted: Paths, now: Paths) -> Plan:
     return Plan("", changes, (step,))
 
 
-def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], facts: MoveFacts) -> list[ClosedGate]:
+def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], facts: MoveFacts) -> list[Consequence]:
     """Raises OperationFailed for a directory that takes no replicas."""
     room, needed = {one.path: room_of(one) for one in log_dirs if is_open(one)}, Counter[str]()
     for place, path in wanted.items():
@@ -163,9 +161,11 @@ def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], 
             raise OperationFailed(f"{path} is not a usable log directory of broker {broker}", hint)
         needed[path] += facts.sizes.get(place, 0)
     return [
-        ClosedGate(
+        warning(
             "disk",
             f"with {RESERVE_PERCENT}% of the disk kept free, {path} has no room for {size_text(size)} of replicas",
+            "free disk space, or choose another log directory",
+            brokers=[broker],
         )
         for path, size in needed.items()
         if (free := room[path]) is not None and size > max(free, 0)

@@ -19,6 +19,7 @@ from logctl.admin.topics.min_isr import UNREADABLE, tolerance_text
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.positions import by_topic
 
+FEWER_REPLICAS: Final = "fewer-replicas"
 _NAMED_IN_COMMAND: Final = 5
 
 
@@ -55,7 +56,7 @@ def _factor(moves: Wave, snapshot: Snapshot, minimum: int | None, *, is_unasked:
         effect = f"with min.insync.replicas={minimum}, " * (new > 1) + tolerance_text(new, minimum)
     is_harmful = is_unasked or (new < old and minimum is not None and 1 < minimum >= new)
     return Consequence(
-        "replication-factor",
+        FEWER_REPLICAS if is_unasked else "replication-factor",
         Severity.WARNING if is_harmful else Severity.NOTE,
         f"replication factor {old} -> {new} for {subject}: {effect}",
         {"topics": [*numbers], "partitions": len(moves), "before": old, "after": new, "min_insync_replicas": minimum},

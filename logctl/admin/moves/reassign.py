@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Operation, Plan, Step, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, merged, observe
 from logctl.admin.changes.state_check import skipped_topics
@@ -22,6 +23,7 @@ from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_line
 from logctl.admin.moves.reassignments import TargetReplicas, deleted_partitions, targets_in
 from logctl.admin.moves.report import assessed_risks, report_of
 from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule, with_wave_arguments
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.positions import by_topic
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -71,20 +73,17 @@ class Reassign(NamedTuple):
         refuse_hidden_replicas(self.goal.emptied if self.goal else (), snapshot)  # also if nothing else has to move
         found, report = self.scheduled(snapshot)
         moves = found.plan(report["name"])
-        parts = moves, moves_in_file(self.listed, found.facts, self.limits.allowed)
+        parts = moves, moves_in_file(self.listed, found.facts)
         plan = merge_plans(report["name"], parts)
         if self.goal is not None:
-            lowered = self.goal.capacities(snapshot).warnings
-            hidden = hidden_notes(snapshot) if self.goal.by and not self.goal.topics else ()
-            of_options = *self.goal.unused_warnings(), *self.goal.pattern_warnings(snapshot)
-            plan = plan._replace(warnings=(*of_options, *lowered, *hidden, *plan.warnings))
-            if lost := self.goal.offline(snapshot):
-                plan = plan._replace(warnings=(offline_sentence(lost), *plan.warnings))
+            plan = plan._replace(consequences=(*_goal_warnings(self.goal, snapshot), *plan.consequences))
             plan = as_drain(plan, self.goal.emptied)
+        shown = {entry.sentence for entry in plan.consequences}
         if not plan.steps:
-            warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"], *found.facts.rate_notes[1:])))
-            return plan._replace(notes=(f"no replica has to move in order to {plan.title}",), warnings=warnings)
-        shown = {*plan.warnings, *assessed_risks(found), *hidden_notes(snapshot)}
+            risks = (text for text in (*report["risks"], *found.facts.rate_notes[1:]) if text not in shown)
+            plan = plan.with_consequences(warning("balance-limits", text) for text in risks)
+            return plan._replace(notes=(f"no replica has to move in order to {plan.title}",))
+        shown |= {*assessed_risks(found), *hidden_notes(snapshot)}
         report["risks"] = [risk for risk in report["risks"] if risk not in shown]
         factors = self.goal.factors_of(snapshot) if self.goal else {}
         steps = tuple(_with_factor_topics(step, factors) for step in plan.steps)
@@ -92,6 +91,18 @@ class Reassign(NamedTuple):
             steps = with_wave_arguments(steps, rates_ms=self.goal.rates_ms or RATES_PERIOD_MS)
         notes = [note for note in report["notes"] if note not in found.facts.rate_notes]
         return plan._replace(steps=steps, summary=(*notes, *summary_lines(report)) if found.waves else ())
+
+
+def _goal_warnings(goal: MoveGoal, snapshot: Snapshot) -> Iterator[Consequence]:
+    """Yield the warnings about the goal's options, and about what the goal leaves out."""
+    if lost := goal.offline(snapshot):
+        yield warning("partitions-offline", offline_sentence(lost), partitions=[place_text(one.place) for one in lost])
+    yield from (
+        warning("options-doubtful", text) for text in (*goal.unused_warnings(), *goal.pattern_warnings(snapshot))
+    )
+    yield from (warning("balance-limits", text) for text in goal.capacities(snapshot).warnings)
+    if goal.by and not goal.topics:
+        yield from (warning("balance-partial", text) for text in hidden_notes(snapshot))
 
 
 def _with_factor_topics(step: Step, stated: Collection[str]) -> Step:
@@ -127,16 +138,18 @@ class FillNode(NamedTuple):
         share, measure = ("its share", "disk capacity") if capacities.by_broker else ("an even share", "count")
         title = f"give broker {self.node_id} {share} of the cluster's replicas, by {measure}"
         missed = missed_warnings(planned)
+        limits = [warning("balance-limits", text) for text in (*missed, *capacities.warnings)]
         if not wanted:
             state = "can take no more" if missed else f"already has {share}"
+            hidden = (warning("balance-partial", text) for text in hidden_notes(snapshot))
             return Plan(
                 title,
                 notes=(f"broker {self.node_id} {state} of the cluster's replicas",),
-                warnings=(*missed, *capacities.warnings, *hidden_notes(snapshot), *foreign_throttle_warnings(snapshot)),
+                consequences=(*limits, *hidden, *foreign_throttle_warnings(snapshot)),
             )
         plan = schedule(wanted, snapshot, self.pace).plan(title)
-        warnings = (*plan.warnings, *missed, *capacities.warnings, *unevenness_warnings(planned.made_uneven))
-        return plan._replace(warnings=warnings, summary=capacities.notes)
+        limits += [warning("balance-limits", text) for text in unevenness_warnings(planned.made_uneven)]
+        return plan.with_consequences(limits)._replace(summary=capacities.notes)
 
 
 class RollBack(NamedTuple):
@@ -166,6 +179,11 @@ class RollBack(NamedTuple):
         targets = tuple(target for target in targets if target.place not in deleted)
         back = tuple(TargetReplicas(target.place, target.origin, target.replicas) for target in targets)
         moves = Reassign(None, self.limits, back, f"roll back {name}")
-        if record is None or not record.is_foreign:
-            return moves
-        return SimpleOperation(moves.wants(), lambda snapshot: with_claimed_author(moves.plan(snapshot), record))
+
+        def plan(snapshot: Snapshot) -> Plan:
+            planned = moves.plan(snapshot)
+            topics = by_topic(target.place for target in back)  # a rollback asks for the earlier replication factors
+            planned = planned._replace(steps=tuple(_with_factor_topics(step, topics) for step in planned.steps))
+            return with_claimed_author(planned, record) if record is not None and record.is_foreign else planned
+
+        return SimpleOperation(moves.wants(), plan)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.listings.units import rate_text
@@ -14,7 +15,6 @@ from logctl.admin.moves import gates
 from logctl.admin.moves.auto_throttle import lowest_rate
 from logctl.admin.moves.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
-from logctl.admin.moves.gates import ClosedGate
 from logctl.admin.moves.held import HeldPartition, every_partition, first_names
 from logctl.admin.moves.leftovers import (
     CLAIMS,
@@ -84,14 +84,14 @@ class MoveSchedule(NamedTuple):
     partitions: Sequence[HeldPartition]
     waves: Sequence[Wave]
     rolls_back: bool
-    throttle_warnings: tuple[str, ...]
+    throttle_warnings: tuple[Consequence, ...]
 
     @property
     def moves(self) -> Wave:
         return [move for wave in self.waves for move in wave]
 
     @property
-    def closed(self) -> list[ClosedGate]:
+    def closed(self) -> list[Consequence]:
         """The gates that the plan of this schedule would meet."""
         targets = [{move.place: move.after for move in wave} for wave in self.waves]
         rate = None if self.limits.adapts else self.limits.bytes_per_s
@@ -106,8 +106,9 @@ class MoveSchedule(NamedTuple):
         )
         claim, others = self.claim(), claims_in(self.snapshot)
         options = WaveOptions() if "disk" in self.limits.allowed else WaveOptions(checks_room=True)
-        if self.limits.allowed is not GATES:  # the command has the option --allow
-            options["allowed"] = list(self.limits.allowed)
+        allowed: list[str] = []
+        if self.limits.allowed is not GATES:  # the command has the argument `allow`
+            options["allowed"] = allowed = list(self.limits.allowed)
         if self.rolls_back:
             options["rolls_back"] = True
         if elects:
@@ -115,12 +116,12 @@ class MoveSchedule(NamedTuple):
         if claim is not None:
             options["throttle"] = claim.for_waves()
         warnings = *self.throttle_warnings, *foreign_throttle_warnings(self.snapshot)
-        plan = Plan(title, changes, tuple(self._steps(options)), warnings=warnings)
+        plan = Plan(title, changes, tuple(self._steps(options)), consequences=warnings).allowing(*allowed)
         if claim is not None:
             replaces = bool(others or _rates_of_others(self.moves, self.snapshot))
             plan = throttled(plan, claim, replaces=replaces, is_implied=self.limits.is_default)
         elif not self.waves:
-            plan = plan._replace(warnings=(*plan.warnings, *running_elsewhere(others)))
+            plan = plan.with_consequences(warning("other-move", text) for text in running_elsewhere(others))
         first = restoration(one for one in others if one.is_left_over)
         last = restoration(claims_ending_with([move.place for move in self.moves], self.snapshot))
         minimums = minimum_restoration(self.snapshot, (move.place for move in self.moves))
@@ -172,7 +173,7 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     denied = _unthrottled_warnings(moves, snapshot, facts, limits)
     if denied:
         limits = limits._replace(bytes_per_s=None, adapts=False)
-    warnings = denied or limits.warnings()
+    warnings = denied or limits.consequences()
     if limits.bytes_per_s is not None and any(move.adding for move in moves):
         snapshot, limits, shared = _beside_other_moves(moves, snapshot, limits)
         warnings += shared
@@ -186,7 +187,7 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
 
 def _beside_other_moves(
     moves: Wave, snapshot: Snapshot, limits: MoveLimits
-) -> tuple[Snapshot, MoveLimits, tuple[str, ...]]:
+) -> tuple[Snapshot, MoveLimits, tuple[Consequence, ...]]:
     """Return the snapshot in which no other move's rate counts as an operator's, the joint limits, and a warning."""
     others = set(map(parse_place, snapshot.states.get(MOVES) or {})) - {move.place for move in moves}
     own_settings = {"settings": without_rates_of(others, unclaimed_settings(snapshot))}
@@ -195,12 +196,12 @@ def _beside_other_moves(
         return snapshot, limits, ()
     limits = joint_limits(limits, in_force, [entry.claim.bytes_per_s for entry in claims_in(snapshot)])
     rate = "an automatic rate" if limits.adapts else rate_text(limits.bytes_per_s or 0)
-    warning = (
+    message = (
         f"another reassignment is throttled to {rate_text(min(in_force.values()))} on "
         f"broker{'s' * (len(in_force) > 1)} {first_names(in_force)}, and a broker has one rate: both share "
         f"{rate} until the last one ends and removes the throttle; `logctl reassign throttle set` changes the rate"
     )
-    return shared, limits, (warning,)
+    return shared, limits, (warning("throttle-shared", message),)
 
 
 def _rates_of_others(moves: Wave, snapshot: Snapshot) -> dict[str, int]:
@@ -214,13 +215,15 @@ def _rates_of_others(moves: Wave, snapshot: Snapshot) -> dict[str, int]:
     return {broker: rate for broker, rate in present.items() if broker in used}
 
 
-def _unthrottled_warnings(moves: Wave, snapshot: Snapshot, facts: MoveFacts, limits: MoveLimits) -> tuple[str, ...]:
+def _unthrottled_warnings(
+    moves: Wave, snapshot: Snapshot, facts: MoveFacts, limits: MoveLimits
+) -> tuple[Consequence, ...]:
     """Return why the default throttle is left out, if it is. Raises NotOffered for a rate that cannot be set."""
     if facts.throttle_obstacle and limits.bytes_per_s is not None and any(move.adding for move in moves):
         if not limits.adapts:
             hint = "give --throttle none; only the cluster's own limits then apply"
             raise NotOffered(f"cannot throttle the reassignment: {facts.throttle_obstacle}", hint)
-        return (f"replicas are copied without a throttle, because {facts.throttle_obstacle}",)
+        return (warning("unthrottled", f"replicas are copied without a throttle, because {facts.throttle_obstacle}"),)
     return denied_throttle_warnings(moves, snapshot) if limits.is_default else ()
 
 

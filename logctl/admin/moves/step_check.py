@@ -6,13 +6,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.cordons import lifted_cordons
 from logctl.admin.moves.drain import drained_brokers, refuse_hidden_replicas
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, facts_of, with_min_isr
-from logctl.admin.moves.gates import ClosedGate, cancel_gates, closed_gates, pass_gates
+from logctl.admin.moves.gates import cancel_gates, closed_gates
 from logctl.admin.moves.held import every_partition, first_names
 from logctl.admin.moves.leftovers import CLAIMS
 from logctl.admin.moves.limits import GATES
@@ -30,7 +31,7 @@ _BEFORE_A_START: Final = ("under-replicated", "moving", "broker-down")
 
 
 def check_moves(plan: Plan, session: Session, observe: Observe) -> Plan:
-    """Return the plan with a warning for each allowed gate. Raises as `closed_gates` and `pass_gates`."""
+    """Return the plan with a warning for each closed gate. Raises as `closed_gates`."""
     if not (steps := list(_checkable_moves(plan, observe))):
         return plan
     waves = [targets_in(step.arguments) for step in steps]
@@ -40,7 +41,7 @@ def check_moves(plan: Plan, session: Session, observe: Observe) -> Plan:
         snapshot = observe(SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES,)))
         named = (held for held in every_partition(snapshot) if held.place in targets)
         if all({*held.settled} == {*held.target} == targets[held.place] for held in named):  # only the order changes
-            return _passed(plan, closed_gates(waves, snapshot), GATES)
+            return with_gates(plan, closed_gates(waves, snapshot), GATES)
     rate, drained = _fixed_rate(plan, steps[0]), drained_brokers(plan)
     resources = MOVES, DISKS, MIN_ISR, CLAIMS, *([WRITE_RATES] if rate else [])
     snapshot = observe(SnapshotRequest(None, resources=resources, hidden=bool(drained)))
@@ -49,9 +50,8 @@ def check_moves(plan: Plan, session: Session, observe: Observe) -> Plan:
     if undoes or plan.stored_in:
         _refuse_stopped_targets(waves, snapshot, is_undo=bool(undoes))
     closed = closed_gates(waves, snapshot, rate, rolls_back=bool(undoes or steps[0].arguments.get("rolls_back")))
-    plan = plan._replace(warnings=(*plan.warnings, *_cordon_warnings(plan, waves, snapshot)))
-    is_rollback = "undoes" in steps[0].arguments  # the undo of a cancellation takes no move back
-    return _passed(plan, closed, _allowed(plan, steps[0]), f"reassign rollback {undoes}" if is_rollback else "")
+    plan = plan.with_consequences(_cordon_warnings(plan, waves, snapshot))
+    return with_gates(plan, closed, allowed_gates(plan, steps[0]))
 
 
 def _refuse_stopped_targets(
@@ -76,7 +76,7 @@ def _refuse_stopped_targets(
 
 def _cordon_warnings(
     plan: Plan, waves: Sequence[Mapping[TopicPartition, tuple[int, ...]]], snapshot: Snapshot
-) -> Iterator[str]:
+) -> Iterator[Consequence]:
     """Yield a warning for each broker that gets new replicas although it stays cordoned."""
     present = {held.place: held.partition.replicas for held in every_partition(snapshot)}
     added = {
@@ -85,7 +85,8 @@ def _cordon_warnings(
     lifted = {broker.name for broker in lifted_cordons(plan)}
     for broker in sorted(added & cordoned_brokers(facts_of(snapshot).log_dirs)):
         if str(broker) not in lifted:
-            yield f"broker {broker} is cordoned, so the cluster may refuse the move; {lifting_advice(broker)}"
+            message = f"broker {broker} is cordoned, so the cluster may refuse the move"
+            yield warning("cordon-stays", message, lifting_advice(broker), brokers=[broker])
 
 
 def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:
@@ -94,12 +95,12 @@ def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:
         names = {resource.name for resource in step.about}
         snapshot = observe(SnapshotRequest(tuple(by_topic(map(parse_place, names))), resources=(MOVES,)))
         moving = [held for held in every_partition(snapshot) if place_text(held.place) in names]
-        plan = _passed(plan, list(cancel_gates(moving, snapshot.brokers)), _allowed(plan, step))
+        plan = with_gates(plan, list(cancel_gates(moving, snapshot.brokers)), allowed_gates(plan, step))
         staying = {broker for held in moving for broker in held.settled if broker not in held.target}
         log_dirs = facts_of(observe(SnapshotRequest(resources=(DISKS,)))).log_dirs if staying else ()
         if cordoned := staying & cordoned_brokers(log_dirs):
-            warning = f"the cancellation lifts no cordon: {cordon_sentence(cordoned)}"
-            plan = plan._replace(warnings=(*plan.warnings, warning))
+            message = f"the cancellation lifts no cordon: {cordon_sentence(cordoned)}"
+            plan = plan.with_consequences([warning("cordon-stays", message, brokers=sorted(cordoned))])
     return plan
 
 
@@ -123,16 +124,15 @@ def _fixed_rate(plan: Plan, wave: Step) -> int | None:
     return throttle.get("bytes_per_s") if is_due and throttle and not throttle.get("adapts") else None
 
 
-def _allowed(plan: Plan, step: Step) -> Collection[str]:
-    """Return the gates that only warn. A step without that argument is from a command without --allow, or from a
-    release that did not record the flag."""
+def allowed_gates(plan: Plan, step: Step) -> Collection[str]:
+    """Return the gates that the step's arguments allow. A step without that argument only reorders replicas, or is
+    from a release that did not record the flag."""
     if plan.undoes:
         return ()
     allowed = step.arguments.get("allowed", () if plan.is_taken_over else GATES) or ()
     return (*allowed, *_BEFORE_A_START) if plan.stored_in == "journal" else allowed
 
 
-def _passed(plan: Plan, closed: Sequence[ClosedGate], allowed: Collection[str], command: str = "") -> Plan:
-    way = "repeat the original command and add {}" if plan.stored_in or plan.undoes else "add {}"
-    way = f"run `logctl {command} {{}}`" if command else way
-    return plan._replace(warnings=tuple(dict.fromkeys((*pass_gates(closed, allowed, way), *plan.warnings))))
+def with_gates(plan: Plan, closed: Sequence[Consequence], allowed: Collection[str]) -> Plan:
+    """Return the plan with the warnings of the closed gates, of which those in `allowed` do not refuse it."""
+    return plan.with_consequences(closed).allowing(*(gate.kind for gate in closed if gate.kind in allowed))

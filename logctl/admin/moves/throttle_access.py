@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.configs.changes import alter_settings
@@ -40,17 +41,16 @@ def _denied(cluster: Cluster, entities: Sequence[Entity], settings: Sequence[str
     return {entity.name for entity, error in outcomes if isinstance(error, AccessDenied)}
 
 
-def denied_throttle_warnings(moves: Wave, snapshot: Snapshot) -> tuple[str, ...]:
+def denied_throttle_warnings(moves: Wave, snapshot: Snapshot) -> tuple[Consequence, ...]:
     """Return a warning if the moves copy records and the user may not throttle them."""
     denied = snapshot.states.get(THROTTLE_ACCESS) or {}
     topics = sorted({move.place[0] for move in moves}.intersection(denied.get("topics", ())))
     if not any(move.adding for move in moves) or not (denied.get("brokers") or topics):
         return ()
     subject = f"topic{'s' * (len(topics) > 1)} {first_names(topics)}" if topics else "brokers"
-    return (
-        f"replicas are copied without a throttle, because this user may not change the settings of {subject}; a "
-        "throttle needs AlterConfigs and DescribeConfigs on the cluster and on the topics",
-    )
+    message = f"replicas are copied without a throttle, because this user may not change the settings of {subject}"
+    advice = "a throttle needs AlterConfigs and DescribeConfigs on the cluster and on the topics"
+    return (warning("unthrottled", message, advice),)
 
 
 THROTTLE_ACCESS_KIND: Final = ResourceKind("throttle-access", observe=observe_access)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from logctl.admin.changes.automatic_rates import is_automatic
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
@@ -88,13 +89,13 @@ class RemoveLeftovers(NamedTuple):
         throttles = restoration(one for one in claims if one.is_left_over)
         plan = merge_plans(_TITLE, [minimum_restoration(snapshot), throttles])
         in_use = [
-            f"reassignment {one.claim.plan_id} is still running, so its throttles are kept"
+            warning("throttle-stays", f"reassignment {one.claim.plan_id} is still running, so its throttles are kept")
             for one in claims
             if not one.is_left_over
         ]
         none_left = "no throttle remains from the finished reassignments that the audit journal records"
         notes = () if plan.steps else (none_left,)
-        return plan._replace(notes=notes, warnings=(*plan.warnings, *in_use, *foreign_throttle_warnings(snapshot)))
+        return plan._replace(notes=notes).with_consequences((*in_use, *foreign_throttle_warnings(snapshot)))
 
 
 class ChangeThrottleRate(NamedTuple):

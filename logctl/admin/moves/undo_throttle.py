@@ -56,8 +56,7 @@ def _moves_again(undo: Plan, session: Session) -> Plan:
         steps=with_wave_arguments(moves.steps, allowed=[]),
         wants=moves.wants,
         notes=() if moves.steps else ("the partitions already have the replicas of the cancelled moves",),
-        warnings=(*undo.warnings, *moves.warnings),
-    )
+    ).with_consequences(moves.consequences)
 
 
 def _with_lists(step: Step, settings: ThrottleSettings) -> Step:
@@ -75,7 +74,7 @@ def with_default_throttle(undo: Plan, session: Session) -> Plan:
         return undo
     scheduled = _scheduled(undo, session)
     if claims_in(scheduled.snapshot) or (claim := scheduled.claim()) is None:
-        return undo._replace(warnings=(*undo.warnings, *scheduled.throttle_warnings))
+        return undo.with_consequences(scheduled.throttle_warnings)
     steps = with_wave_arguments(undo.steps, throttle=claim.for_waves())
     wants = undo.wants._replace(resources=(*undo.wants.resources, claim.resource))
     return throttled(undo._replace(steps=steps, wants=wants), claim, replaces=False, is_implied=True)

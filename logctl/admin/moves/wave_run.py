@@ -123,7 +123,7 @@ class _WaveRun:
     def events(self) -> RunningAction:
         self._cancel_superseded()
         wave, begun = self._wave()
-        if self._arguments.get("checks_room"):
+        if self._arguments.get("checks_room") and "disk" not in self._session.allowed:
             yield from self._wait_for_room([one for one in wave if one.place not in begun])
         if throttle := self._arguments.get("throttle"):
             self._throttle = WaveThrottle(self._cluster, wave, throttle)
@@ -174,11 +174,11 @@ class _WaveRun:
             if closed is None:
                 self._deadline.renew()
                 return
-            yield Progressed("partition", 0, len(self._targets), stuck=closed.sentence)
+            yield Progressed("partition", 0, len(self._targets), stuck=closed.message)
             backoff.pause(self._deadline)
             if self._deadline.left_s < self._deadline.timeout_s / 2:
                 raise OperationFailed(
-                    f"the next batch of partition moves was not started: {closed.sentence}",
+                    f"the next batch of partition moves was not started: {closed.message}",
                     "free up disk space on the brokers that receive replicas, or plan the reassignment again",
                 )
 

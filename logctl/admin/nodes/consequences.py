@@ -1,6 +1,6 @@
 """What clients and the metadata quorum lose while nodes restart, and after nodes or voters leave.
 
-An outage that a restart would cause is refused by the planner, or is one of the plan's warnings (`nodes/rolling.py`).
+An outage that a restart would cause is a warning of the planner (`nodes/rolling.py`).
 """
 
 from __future__ import annotations

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
@@ -63,5 +64,5 @@ class CordonedDrain(NamedTuple):
         title = f"move all replicas off node {self.node_id}"
         if self.node_id in session.cluster.refresh(session.deadline).brokers:
             return with_cordon(f"{title} and keep new replicas off it", self.node_id, True, self.drain)
-        skipped = ReadyPlan(Plan("", warnings=(skipped_cordon_warning(self.node_id),)))
+        skipped = ReadyPlan(Plan("", consequences=(warning("cordon-skipped", skipped_cordon_warning(self.node_id)),)))
         return CombinedOperation(title, (skipped, self.drain))

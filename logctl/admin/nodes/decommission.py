@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
@@ -77,7 +78,8 @@ class LocalNodeFolder(NamedTuple):
 class Decommission(NamedTuple):
     """Take a node out of the cluster for good. `drain`: move its replicas away first. `here`: where it lies, if on
     this machine. With `only_drain` it stays, and holds nothing. `is_listed`: the inventory lists its machine, and
-    `remote/machine_decommission.py` adds the steps there."""
+    `remote/machine_decommission.py` adds the steps there. `warnings`: about the command's options; they are
+    text, because the digest by which an interrupted plan is found covers all fields."""
 
     node_id: int
     drain: bool = False
@@ -110,12 +112,13 @@ class Decommission(NamedTuple):
         if not (self.only_drain or snapshot.uses_zookeeper):
             parts += [self._voteless(snapshot), *self._gone(snapshot)]
         plan = as_drain(merge_plans(title, parts), [self.node_id])
+        if plan.steps or not self.only_drain:
+            plan = plan.with_consequences(warning("options-doubtful", text) for text in self.warnings)
         if not plan.steps:
             return plan._replace(notes=() if self.is_listed else (self._nothing(snapshot),))
-        warnings = (*plan.warnings, *self.warnings)
         if not self.only_drain:
-            warnings = (*warnings, *self._warnings(snapshot), *self._lost_address(snapshot))
-        return plan._replace(warnings=warnings, notes=())
+            plan = plan.with_consequences((*self._what_remains(snapshot), *self._lost_address(snapshot)))
+        return plan._replace(notes=())
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
         if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot):
@@ -166,7 +169,7 @@ class Decommission(NamedTuple):
             steps.insert(0, addition(heir["node_id"], heir["directory_id"], heir["listeners"]))
         changes, in_order = zip(*steps, strict=True)
         voters = {*staying_voters(quorum, self.node_id), heir["node_id"]} if heir else ()
-        return Plan("", changes, in_order, warnings=rack_warnings(voters, snapshot.brokers))
+        return Plan("", changes, in_order, consequences=rack_warnings(voters, snapshot.brokers))
 
     def _gone(self, snapshot: Snapshot) -> tuple[Plan, ...]:
         """Stop and unregister the node and set its directory aside, as far as that is possible from this machine."""
@@ -204,30 +207,31 @@ class Decommission(NamedTuple):
         """Whether the node runs where logctl cannot stop it."""
         return not self.is_listed and self._own(snapshot) is None and self.node_id in snapshot.brokers
 
-    def _warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
+    def _what_remains(self, snapshot: Snapshot) -> tuple[Consequence, ...]:
+        """Return the warnings about what the operator has to do afterwards."""
         if snapshot.uses_zookeeper:
             stop = f"stop broker {self.node_id} once it is drained: with ZooKeeper, brokers need not be unregistered"
-            return (stop,) if self.node_id in snapshot.brokers and not self.is_listed else ()
-        found: tuple[str, ...] = ()
+            return (warning("node-remains", stop),) if self.node_id in snapshot.brokers and not self.is_listed else ()
+        found: tuple[Consequence, ...] = ()
         quorum = snapshot.states.get(QUORUM) or {"voters": {}}
         is_voter = str(self.node_id) in quorum["voters"]
         if is_voter and not self.is_listed and successor(quorum, self.node_id, snapshot.brokers) is None:
             place = local_nodes.data_flag(Path(self.here.folder)) if self.here else ""
             more = f"run `logctl node join --voter{place}` to add a voter"
-            found = tuple(f"{one}; {more}" for one in tolerance(len(quorum["voters"]) - 1))
+            found = tolerance(len(quorum["voters"]) - 1, more)
         if self._broker(snapshot) is None and held_by(self.node_id, snapshot):
             reason = "the cluster does not list the broker (Apache Kafka before 4.0 does not list stopped brokers)"
-            found = (*found, f"broker {self.node_id} will not be unregistered: {reason}")
+            found = (*found, warning("node-remains", f"broker {self.node_id} will not be unregistered: {reason}"))
         if self._elsewhere(snapshot):
             host = snapshot.brokers[self.node_id].address.host
             stop = (
                 f"node {self.node_id} runs on {host} and cannot be stopped from this machine: stop the node, then "
                 "repeat the command"
             )
-            found = (*found, stop)
+            found = (*found, warning("node-remains", stop))
         return found
 
-    def _lost_address(self, snapshot: Snapshot) -> tuple[str, ...]:
+    def _lost_address(self, snapshot: Snapshot) -> tuple[Consequence, ...]:
         """Return the warning that clients can no longer bootstrap from the broker, with the addresses that remain."""
         addresses = {node_id: broker.address for node_id, broker in sorted(snapshot.brokers.items())}
         address = addresses.pop(self.node_id, None)
@@ -236,10 +240,11 @@ class Decommission(NamedTuple):
         if address is None or not addresses:
             return ()
         remaining = ",".join(map(str, addresses.values()))
-        return (
+        message = (
             f"the address {address} of node {self.node_id} goes away: applications, contexts and -b options that name "
-            f"only this address can no longer connect; give them bootstrap.servers={remaining}",
+            "only this address can no longer connect"
         )
+        return (warning("address-lost", message, f"give them bootstrap.servers={remaining}", address=str(address)),)
 
     def _nothing(self, snapshot: Snapshot) -> str:
         if self.only_drain:

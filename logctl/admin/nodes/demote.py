@@ -7,14 +7,17 @@ leadership back. Then the first of them is elected. A partition without another 
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Partition, Snapshot, SnapshotRequest
 from logctl.admin.listings.wording import counted
-from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
+from logctl.admin.moves.held import HeldPartition, every_partition, first_names, refuse_unknown
 from logctl.admin.moves.leader_transfer import reordered_and_elected
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
+from logctl.admin.partitions.partitions import place_text
 
 
 class DemoteNode(NamedTuple):
@@ -33,16 +36,25 @@ class DemoteNode(NamedTuple):
         title = f"move partition leadership away from broker {self.node_id}"
         mine = [one for one in every_partition(snapshot) if self._is_first(one)]
         stuck = [one for one in mine if not self._others(one.partition)]
-        kept = (
-            f"broker {self.node_id} stays the leader of {counted(len(stuck), 'partition')}, "
-            "because no other replica is in sync"
-        )
-        warnings = (kept,) if stuck else ()
+        warnings = tuple(self._kept(stuck))
         moved = {one.place: TargetReplicas(one.place, self._order(one)) for one in mine if one not in stuck}
         if not moved:
             note = f"broker {self.node_id} leads no partition that another broker could lead"
-            return Plan(title, notes=(note,), warnings=warnings)
-        return reordered_and_elected(title, list(moved.values()), snapshot)._replace(warnings=warnings)
+            return Plan(title, notes=(note,), consequences=warnings)
+        return reordered_and_elected(title, list(moved.values()), snapshot).with_consequences(warnings)
+
+    def _kept(self, stuck: Sequence[HeldPartition]) -> Iterator[Consequence]:
+        """Yield the warnings about the partitions that the broker keeps leading. Waiting helps only where a partition
+        has other replicas."""
+        stays = f"broker {self.node_id} stays the leader of"
+        if names := [place_text(one.place) for one in stuck if len(one.target) > 1]:
+            message = (
+                f"{stays} {counted(len(names), 'partition')}, because no other replica is in sync: {first_names(names)}"
+            )
+            yield warning("leaders-kept", message, "wait until the other replicas are in sync", partitions=names)
+        if names := [place_text(one.place) for one in stuck if len(one.target) == 1]:
+            message = f"{stays} {counted(len(names), 'partition')} without another replica: {first_names(names)}"
+            yield warning("only-replica", message, partitions=names)
 
     def _is_first(self, one: HeldPartition) -> bool:
         return self.node_id in one.target and (one.partition.leader == self.node_id or one.target[0] == self.node_id)

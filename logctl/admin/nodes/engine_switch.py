@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -34,7 +35,7 @@ from logctl.local.node_engines import ENGINE_NAMES, ENGINES, engine_of, kafka_ve
 from logctl.local.reporter import Reporter
 from logctl.tier.engines import apache_obstacle, kafka_version_for, needs_fetched_plugin
 
-LOSSES: Final = {
+_DIFFERENCES: Final = {
     "apache": (
         "Apache Kafka acknowledges writes before they are on disk: a power failure of all replicas can lose "
         "acknowledged records",
@@ -46,12 +47,18 @@ LOSSES: Final = {
     "logctl": ("logctl's own broker does not serve two-phase commits: end them first, or their clients stop working",),
 }
 """By the new engine."""
-METRICS_WARNINGS: Final = {
+_METRICS: Final = {
     "apache": "nodes stop serving logctl's metrics after the switch to Apache Kafka: if Prometheus scrapes the nodes, "
     "repeat `logctl metrics setup` afterwards, or the alert LogctlNodeDown fires",
     "logctl": "a node with metrics.listener starts to serve logctl's metrics after the switch from Apache Kafka to "
     "logctl's own broker: repeat `logctl metrics setup` afterwards, so that Prometheus scrapes the node",
 }
+
+
+def engine_warnings(engine: str, *, has_metrics: bool) -> list[Consequence]:
+    """Return the warnings about what changes with the switch to this engine."""
+    metrics = [warning("metrics-change", _METRICS[engine], engine=engine)] if has_metrics else []
+    return [*(warning("engine-differs", text, engine=engine) for text in _DIFFERENCES[engine]), *metrics]
 
 
 class SwitchArguments(RestartArguments):
@@ -115,17 +122,22 @@ class SwitchLocalNodes(NamedTuple):
             return Plan(title, notes=(f"the nodes already run {ENGINE_NAMES[self.engine]}",))
         folder = Path(self.restart.folder)
         of_tier = [_tier_warnings(self.tiering, folder, node.node_id, self.engine) for node in nodes]
-        warnings = (*self.restart._replace(nodes=nodes).warnings(snapshot), *LOSSES[self.engine])
-        warnings += tuple(dict.fromkeys(chain.from_iterable(of_tier)))
-        if any(start_options.load(folder).of(node.node_id).get(metrics_listener.SETTING) for node in nodes):
-            warnings += (METRICS_WARNINGS[self.engine],)
+        has_metrics = any(start_options.load(folder).of(node.node_id).get(metrics_listener.SETTING) for node in nodes)
+        warnings = (
+            *self.restart._replace(nodes=nodes).consequences(snapshot),
+            *engine_warnings(self.engine, has_metrics=has_metrics),
+            *chain.from_iterable(of_tier),
+        )
         steps = tuple(self._step(node, stored[node.node_id]) for node in nodes)
         changes = tuple(
             Change(step.about[0], {"engine": stored[node.node_id]}, {"engine": self.engine, BY_STEP: True})
             for node, step in zip(nodes, steps, strict=True)
         )
         resources = tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, warnings=warnings, wants=SnapshotRequest(resources=resources))
+        plan = Plan(
+            title, changes, steps, allowed=self.restart.options.allowed, wants=SnapshotRequest(resources=resources)
+        )
+        return plan.with_consequences(warnings)
 
     def _step(self, node: LocalNode, previous: str) -> Step:
         arguments = self.restart.arguments(node)
@@ -143,10 +155,10 @@ class SwitchLocalNodes(NamedTuple):
         return Step(switch_engine.name, sentence, forward, Risk.DISRUPTIVE, about, undo)
 
 
-def _tier_warnings(tiering: ClusterTiering, folder: Path, node_id: int, engine: str) -> tuple[str, ...]:
+def _tier_warnings(tiering: ClusterTiering, folder: Path, node_id: int, engine: str) -> tuple[Consequence, ...]:
     """Raises Declined if the engine could not read the node's remote segments or metadata."""
     version = (_kafka_version(tiering, folder, node_id) or VERSION) if engine == "apache" else None
-    warnings = tiering.warnings(start_options.load(folder).of(node_id), version, is_local=True)
+    warnings = tiering.consequences(start_options.load(folder).of(node_id), version, is_local=True)
     refuse_older_than_folder(folder, version)
     return warnings
 
@@ -266,7 +278,5 @@ def switch_engine(session: Session, arguments: SwitchArguments, dry: bool) -> Ou
     if dry:
         return {}
     service = _SwitchedService(session.cluster, arguments)
-    step = rolled(
-        session.cluster, _resource(service.node_id, arguments["folder"]), service, arguments, session.deadline
-    )
+    step = rolled(session, _resource(service.node_id, arguments["folder"]), service, arguments)
     return or_put_back(step, service.put_back, arguments, session.deadline)

@@ -12,6 +12,8 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.consequence_classes import allowed_kinds
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -52,6 +54,7 @@ _NO_PLUGIN: Final = (
     "cannot load the tiered storage plugin that logctl downloads: tiered topics would need your own build of the plugin"
 )
 
+METADATA_LOST: Final = "metadata-lost"
 RAISE, LOWER, LOWER_EVEN_SO = 1, 2, 3
 """What a change may do, as the protocol has it; the last may lose what the lower level cannot keep."""
 
@@ -183,6 +186,12 @@ def levels_wanted(levels: Mapping[str, str], release: str | None) -> dict[str, i
     return {name: metadata_level(level) if name == METADATA_VERSION else int(level) for name, level in levels.items()}
 
 
+def lowering(unsafe: bool, allow: Iterable[str]) -> int:
+    """Return how features are lowered. Only the controller knows whether metadata is lost, so the request itself must
+    allow that. Raises UsageError for an unknown kind of harm."""
+    return LOWER_EVEN_SO if METADATA_LOST in allowed_kinds(allow) or unsafe else LOWER
+
+
 class ChangeFeatures(NamedTuple):
     """Bring features to the levels given; 0 switches one off. `how`: RAISE, LOWER or LOWER_EVEN_SO. With `as_far`
     features that the cluster does not know, or that are further already, are left alone."""
@@ -219,7 +228,8 @@ class ChangeFeatures(NamedTuple):
         if not changes:
             return Plan(title, notes=tuple(notes))
         steps, warnings = (self._step(verb, changes),), self._warnings(changes)
-        return Plan(title, tuple(changes), steps, tuple(notes), warnings, wants=self.wants())
+        plan = Plan(title, tuple(changes), steps, tuple(notes), consequences=warnings, wants=self.wants())
+        return plan.allowing(METADATA_LOST) if self.how == LOWER_EVEN_SO else plan
 
     def _concerns(self, name: str, state: Mapping[str, Any], level: int, notes: list[str]) -> bool:
         """Is there something to do for the feature? Raises OperationFailed where it cannot be done."""
@@ -258,15 +268,15 @@ class ChangeFeatures(NamedTuple):
         arguments = UpdateArguments(levels=dict(before), how=back)
         return Undo(update_features.name, f"{verb} {_levels(before)}", arguments, Risk.DISRUPTIVE)
 
-    def _warnings(self, changes: list[Change]) -> tuple[str, ...]:
+    def _warnings(self, changes: list[Change]) -> tuple[Consequence, ...]:
         if self.how == LOWER_EVEN_SO:
-            return ("metadata that the lower feature level cannot represent will be lost",)
+            return (warning(METADATA_LOST, "metadata that the lower feature level cannot represent will be lost"),)
         levels = {resource.name: range((old or {})["level"], (new or {})["level"]) for resource, old, new in changes}
         warnings = []
         if self.how == RAISE and METADATA_VERSION in levels:
-            warnings.append(_NO_RETURN)
+            warnings.append(warning("level-final", _NO_RETURN))
         if any(last in levels.get(name, ()) for name, last in PLUGIN_FEATURE_LEVELS.items()):
-            warnings.append(_NO_PLUGIN)
+            warnings.append(warning("tier-unusable", _NO_PLUGIN))
         return tuple(warnings)
 
 

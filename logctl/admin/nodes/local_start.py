@@ -140,7 +140,7 @@ def _replicate(
 ) -> None:
     """Offer the plan that replicates the topics of a grown cluster, or else print its command. `options` select the
     cluster. A failure is raised only for nodes in the background: it would stop nodes in the foreground."""
-    from logctl.admin.changes.events import GateRefusal
+    from logctl.admin.changes.guard import HarmRefused
     from logctl.admin.changes.registry import find
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.single_replicas import replication_arguments
@@ -157,9 +157,9 @@ def _replicate(
                     _raise_min_isr(session, flags.yes, options, reporter, offer)
                 return
     except LogctlError as error:
-        if isinstance(error, GateRefusal) and error.allowable:
+        if isinstance(error, HarmRefused):
             error.hint = ""  # names --allow, which `up` lacks
-            command = change.command_line({**arguments, "allow": list(error.allowable)})
+            command = change.command_line({**arguments, "allow": error.kinds})
             hint += f", once the check passes; or despite the failed check: `{command} {options}`"
         if flags.yes and flags.detach:
             error.hint = "; ".join(filter(None, (error.hint, f"the nodes run; to {hint}")))

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -107,7 +108,15 @@ def _plan(recovery: Recovery, arguments: RecoveryArguments) -> Plan:
     sentence = "; ".join(_step_text(recovery, node) for node in pending)
     step = Step(recover.name, sentence, arguments, Risk.DESTRUCTIVE)
     warnings = tuple(_warnings(recovery, is_moved=arguments["port"] is not None))
-    return Plan(title, changes, (step,), (), warnings, recovery.cluster_id, wants, tuple(_summary(recovery)))
+    return Plan(
+        title,
+        changes,
+        (step,),
+        cluster_id=recovery.cluster_id,
+        wants=wants,
+        summary=tuple(_summary(recovery)),
+        consequences=warnings,
+    )
 
 
 def _stored_addresses(node: StoppedNode, voter_id: int) -> list[str]:
@@ -149,31 +158,42 @@ def _summary(recovery: Recovery) -> Iterator[str]:
             yield f"voter {voter.node_id} is stored at {', '.join(at.address for at in voter.addresses)}"
 
 
-def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[str]:
+def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[Consequence]:
     from logctl.local.bundled.recovery import end_text
 
     source, survivor = recovery.source, recovery.survivor_id
     end = end_text(source) if source else f"the end of node {survivor}'s log"
-    yield (
+    yield warning(
+        "recovery-loses",
         f"any changes to topics, settings, users and ACLs after {end} are lost; records that do not fit the recovered "
-        "metadata are kept in stray folders"
+        "metadata are kept in stray folders",
     )
-    yield _LOST_RECORDS
+    yield warning("recovery-loses", _LOST_RECORDS)
     if source is None:
         if not _names_survivor(recovery):
-            yield _contacts_text(recovery)
+            yield warning("recovery-voters", _contacts_text(recovery))
         return
     if recovery.layout is None:
-        yield f"give --survivor {survivor} on every machine: a second survivor would start a second cluster"
+        message = f"give --survivor {survivor} on every machine: a second survivor would start a second cluster"
+        yield warning("recovery-voters", message)
     if not source.voters:
-        yield "the metadata log names the voters from now on (kraft.version 1), in place of controller.quorum.voters"
+        message = (
+            "the metadata log names the voters from now on (kraft.version 1), in place of controller.quorum.voters"
+        )
+        yield warning("recovery-voters", message)
     for node in recovery.nodes:
         if (node.log.epoch, node.log.end_offset) > (source.epoch, source.end_offset):
-            yield f"node {node.node_id} has a longer metadata log than the log that continues"
-            if lost := [
+            lost = sorted(
                 name for key, name in node.log.image.topic_names.items() if key not in source.image.topic_names
-            ]:
-                yield f"these topics of node {node.node_id} are lost: {', '.join(sorted(lost))}"
+            )
+            message = f"node {node.node_id} has a longer metadata log than the log that continues"
+            if lost:
+                message += f"; these topics of node {node.node_id} are lost: {', '.join(lost)}"
+            if recovery.copy:  # the operator has named the log that continues
+                yield warning("recovery-loses", message, node=node.node_id, topics=lost)
+            else:
+                advice = f"recover from the longer log, with --survivor {node.node_id}"
+                yield warning("longer-log-discarded", message, advice, node=node.node_id, topics=lost)
     intact = {node.node_id for node in recovery.nodes if node.log.end_offset}
     exposed = sorted(
         f"{name}:{number}"
@@ -182,12 +202,14 @@ def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[str]:
         if intact.isdisjoint(partition.holders)
     )
     if exposed:
-        yield (
+        yield warning(
+            "recovery-loses",
             f"only other nodes' disks are known to have all records of {counted(len(exposed), 'partition')}, such as "
-            f"{', '.join(exposed[:5])}; if those disks are lost, records are lost"
+            f"{', '.join(exposed[:5])}; if those disks are lost, records are lost",
         )
     if is_moved and any(node.settings.remote_storage_url for node in recovery.nodes):
-        yield "a copied folder shares its original's tiered storage, and can delete the original's remote segments"
+        message = "a copied folder shares its original's tiered storage, and can delete the original's remote segments"
+        yield warning("tier-shared", message)
 
 
 def _next_steps(recovery: Recovery) -> str:

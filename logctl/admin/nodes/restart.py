@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
@@ -87,15 +88,15 @@ class RestartNodes(NamedTuple):
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(None, resources=tuple(map(_restart, self.nodes)))
 
-    def warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
-        """Raises Declined for restarts that would interrupt clients."""
+    def consequences(self, snapshot: Snapshot) -> tuple[Consequence, ...]:
+        """Return the warnings about restarts that would interrupt clients or the quorum."""
         running = {node.node_id: node.is_running for node in self.nodes}
-        return self.facts.warnings(running, snapshot.topics, self.options.blocking)
+        return self.facts.restart_warnings(running, snapshot.topics)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         ids = ", ".join(str(node.node_id) for node in self.nodes)
         title = f"restart node{'s' if len(self.nodes) > 1 else ''} {ids}"
-        return restart_plan(title, tuple(map(self._step, self.nodes)), self.warnings(snapshot))
+        return restart_plan(title, tuple(map(self._step, self.nodes)), self.consequences(snapshot), self.options)
 
     def arguments(self, node: LocalNode) -> RestartArguments:
         """What `LocalNodeService` and `roll_node` need."""
@@ -110,11 +111,20 @@ class RestartNodes(NamedTuple):
         return Step(restart_node.name, sentence, arguments, Risk.DISRUPTIVE, (_restart(node),))
 
 
-def restart_plan(title: str, steps: tuple[Step, ...], warnings: tuple[str, ...]) -> Plan:
+def restart_plan(
+    title: str, steps: tuple[Step, ...], consequences: tuple[Consequence, ...], options: RollingOptions
+) -> Plan:
     """Return the plan of steps that each restart one node."""
     resources = tuple(step.about[0] for step in steps)
     changes = tuple(Change(resource, {"restarted": False}, _RESTARTED) for resource in resources)
-    return Plan(title, changes, steps, warnings=warnings, wants=SnapshotRequest(resources=resources))
+    return Plan(
+        title,
+        changes,
+        steps,
+        consequences=consequences,
+        allowed=options.allowed,
+        wants=SnapshotRequest(resources=resources),
+    )
 
 
 def _restart(node: LocalNode) -> Resource:
@@ -198,12 +208,12 @@ def restart_timeout_s(session: Session, arguments: RollingArguments) -> float:
 
 
 def rolled(
-    cluster: Cluster, resource: Resource, service: NodeService, arguments: RollingArguments, deadline: Deadline
+    session: Session, resource: Resource, service: NodeService, arguments: RollingArguments
 ) -> Generator[Event, None, ExplainedOutcomes]:
     """Takes a step's node through `roll_node`; the outcome counts as verified."""
-    node_id = int(arguments["node_id"])
+    cluster, node_id = session.cluster, int(arguments["node_id"])
     with only_restart_on(cluster.cluster_id, Journal().folder, node_id):
-        yield from roll_node(cluster, node_id, service, RollingOptions.of(arguments), deadline)
+        yield from roll_node(cluster, node_id, service, RollingOptions.of(arguments, session.allowed), session.deadline)
     outcomes = ExplainedOutcomes([resource])
     outcomes.seen[resource] = {BY_STEP: True}
     return outcomes
@@ -216,4 +226,4 @@ def restart_node(session: Session, arguments: RestartArguments, dry: bool) -> Ou
         return {}
     resource = _named(int(arguments["node_id"]), int(arguments["since_ms"]), arguments["log_dir"])
     arguments = {**arguments, "timeout_s": restart_timeout_s(session, arguments)}
-    return rolled(session.cluster, resource, LocalNodeService(session.cluster, arguments), arguments, session.deadline)
+    return rolled(session, resource, LocalNodeService(session.cluster, arguments), arguments)

@@ -20,7 +20,9 @@ from collections import Counter
 from collections.abc import Collection, Generator, Mapping, Sequence
 from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Event, Progressed
+from logctl.admin.changes.guard import allow_hint
 from logctl.admin.changes.hidden_topics import HiddenTopics, hidden_text, read_hidden_topics
 from logctl.admin.changes.snapshot import Topic, topic_from
 from logctl.admin.listings.wording import counted, with_noun
@@ -37,10 +39,9 @@ NODE_TIMEOUT_S: Final = 600.0
 """A node's unit may take 300 s to stop, and its start may have to recover large logs."""
 _REQUEST_S: Final = 10.0
 _VOTER_LAG_MS: Final = 10_000
-_BLOCKING_HINT: Final = (
-    "start the nodes that are down, add replicas to the affected topics, or add --blocking to accept an outage "
-    "(dashboard: Allow outage)"
-)
+OUTAGE: Final = "outage"
+"""The kind of harm that --blocking allows."""
+_OUTAGE_HINT: Final = "start the nodes that are down, or add replicas to the affected topics"
 _RIGHTS_HINT: Final = "the check before a stop needs the rights `describe` and `describe-configs` on the node's topics"
 
 
@@ -75,10 +76,16 @@ class RollingOptions(NamedTuple):
     timeout_s: float | None = None
 
     @classmethod
-    def of(cls, arguments: RollingArguments) -> RollingOptions:
-        """From a step's arguments."""
+    def of(cls, arguments: RollingArguments, allowed: Collection[str] = ()) -> RollingOptions:
+        """Return the options of a step. `allowed`: the kinds of harm that the session allows."""
         timeout_s = arguments.get("timeout_s")
-        return cls(bool(arguments.get("blocking")), None if timeout_s is None else float(timeout_s))
+        return cls(
+            bool(arguments.get("blocking")) or OUTAGE in allowed, None if timeout_s is None else float(timeout_s)
+        )
+
+    @property
+    def allowed(self) -> frozenset[str]:
+        return frozenset([OUTAGE] if self.blocking else [])
 
 
 # -- what a stop would block -------------------------------------------------------------------------------------------
@@ -137,14 +144,16 @@ def majority_lost(node_id: int, voters: Collection[int], caught_up: Collection[i
     ]
 
 
-def accepted_effects(effects: Mapping[int, list[str]], blocking: bool, verb: str = "restarts") -> tuple[str, ...]:
-    """The effects of each node's stop as warnings. Raises Declined for any, unless `blocking`."""
-    sentences = tuple(f"while node {node} {verb}, {text}" for node, found in effects.items() for text in found)
-    if sentences and not blocking:
-        texts = (text for found in effects.values() for text in found)
-        hints = dict.fromkeys(_RIGHTS_HINT if isinstance(text, _Unchecked) else _BLOCKING_HINT for text in texts)
-        raise Declined("; ".join(sentences), "; ".join(hints))
-    return sentences
+def outages(effects: Mapping[int, list[str]], verb: str = "restarts") -> tuple[Consequence, ...]:
+    """Return the effects of each node's stop as warnings. The first warning has the advice for all."""
+    found = [(node, text) for node, texts in effects.items() for text in texts]
+    advice = "; ".join(
+        dict.fromkeys(_RIGHTS_HINT if isinstance(text, _Unchecked) else _OUTAGE_HINT for _, text in found)
+    )
+    return tuple(
+        warning(OUTAGE, f"while node {node} {verb}, {text}", "" if number else advice, node=node)
+        for number, (node, text) in enumerate(found)
+    )
 
 
 def quorum_of(cluster: Cluster, deadline: Deadline) -> Quorum | None:
@@ -171,8 +180,8 @@ class RollingFacts(NamedTuple):
         """A sort key: nodes that are down come first, and the active controller last."""
         return is_running, node_id == self.controller
 
-    def warnings(self, running: Mapping[int, bool], topics: Mapping[str, Topic], blocking: bool) -> tuple[str, ...]:
-        """For restarts of the nodes of `running`; those that are down are started first. Raises Declined."""
+    def restart_warnings(self, running: Mapping[int, bool], topics: Mapping[str, Topic]) -> tuple[Consequence, ...]:
+        """Return the warnings for restarts of the nodes of `running`; those that are down are started first."""
         down = {node_id for node_id, is_running in running.items() if not is_running}
         expected = {name: _with_in_sync(topic, down) for name, topic in topics.items()} if down else topics
         caught_up = (self.voters - self.lagging_voters) | down
@@ -183,10 +192,10 @@ class RollingFacts(NamedTuple):
             for node_id in running
             if node_id not in down
         }
-        return *accepted_effects(effects, blocking), *self._quorum_warnings(effects)
+        return *outages(effects), *self._quorum_warnings(effects)
 
-    def stop_warnings(self, node_ids: Sequence[int], topics: Mapping[str, Topic], blocking: bool) -> tuple[str, ...]:
-        """Return the warnings for nodes that stop in this order, and stay down. Raises Declined."""
+    def stop_warnings(self, node_ids: Sequence[int], topics: Mapping[str, Topic]) -> tuple[Consequence, ...]:
+        """Return the warnings for nodes that stop in this order, and stay down."""
         effects = {}
         for number, node_id in enumerate(node_ids):
             down = set(node_ids[:number])
@@ -194,15 +203,16 @@ class RollingFacts(NamedTuple):
             effects[node_id] += majority_lost(node_id, self.voters, self.voters - self.lagging_voters - down)
             if node_id in self.voters and len(self.voters) < 3:
                 effects[node_id].append("the metadata quorum would have no majority")
-        return accepted_effects(effects, blocking, "is stopped")
+        return outages(effects, "is stopped")
 
-    def _quorum_warnings(self, stopped: Collection[int]) -> list[str]:
+    def _quorum_warnings(self, stopped: Collection[int]) -> list[Consequence]:
         if len(self.voters) > 2 or len(self.members) < 2 or self.voters.isdisjoint(stopped):
             return []
-        return [
+        message = (
             f"the metadata quorum has {counted(len(self.voters), 'voter')}: while a voter restarts, no partition "
             "leader is elected and no topic can be changed"
-        ]
+        )
+        return [warning("quorum-pauses", message, voters=sorted(self.voters))]
 
     def name(self, node_id: int) -> str:
         return f"node {node_id}{', the active controller' if node_id == self.controller else ''}"
@@ -263,7 +273,9 @@ def wait_until_safe(cluster: Cluster, node_id: int, deadline: Deadline, verb: st
     watch, backoff = QuorumWatch(), Backoff()
     while effects := _effects_now(cluster, node_id, watch, Deadline(deadline.timeout_s, whole=deadline)):
         if deadline.expired:
-            accepted_effects({node_id: effects}, blocking=False, verb=verb)
+            found = outages({node_id: effects}, verb)
+            hint = f"{found[0].advice}; {allow_hint([OUTAGE])}"
+            raise Declined("; ".join(entry.message for entry in found), hint)
         backoff.pause(deadline)
 
 

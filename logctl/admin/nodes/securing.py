@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -160,7 +161,7 @@ class SecureNodes(NamedTuple):
             title=title,
             changes=(Change(folder, before, {"stage": self.stage}), *restarts.changes),
             steps=(store, *restarts.steps),
-            warnings=(*restarts.warnings, f"clients without a login {effect}"),
+            consequences=(*restarts.consequences, warning("anonymous-clients", f"clients without a login {effect}")),
             wants=SnapshotRequest(resources=self.wants().resources),
         )
 

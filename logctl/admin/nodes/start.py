@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, SimpleOperation, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -64,24 +65,29 @@ class StartRequest(NamedTuple):
         return SimpleOperation(wants, partial(_plan, nodes, warnings, wants))
 
 
-def _loss_warnings(session: Session, starting: Sequence[LocalNode]) -> list[str]:
+def _loss_warnings(session: Session, starting: Sequence[LocalNode]) -> list[Consequence]:
     from logctl.admin.nodes.single_replicas import loss_warnings
 
     emptied = {node.node_id for node in starting if node.state == EMPTIED}
     try:
-        return loss_warnings(session.cluster, emptied) if emptied else []
+        losses = loss_warnings(session.cluster, emptied) if emptied else []
     except LogctlError:
-        return ["partitions that have no replica on another node continue empty; no broker could list them"]
+        losses = ["partitions that have no replica on another node continue empty; no broker could list them"]
     finally:
         session.deadline.renew()
+    return [warning("log-directory-lost", text) for text in losses]
 
 
-def _volume_warnings(starting: Sequence[LocalNode]) -> list[str]:
+def _volume_warnings(starting: Sequence[LocalNode]) -> list[Consequence]:
     full = next(filter(None, (full_volume(node) for node in starting if not node.is_running)), None)
-    return [f"{full}, so a started node stops again when it writes: {FREE_SPACE_HINT}"] if full else []
+    return (
+        [warning("volume-full", f"{full}, so a started node stops again when it writes: {FREE_SPACE_HINT}")]
+        if full
+        else []
+    )
 
 
-def _majority_warnings(starting: Sequence[LocalNode], every: Iterable[LocalNode]) -> tuple[str, ...]:
+def _majority_warnings(starting: Sequence[LocalNode], every: Iterable[LocalNode]) -> tuple[Consequence, ...]:
     layout = load_layout(Path(starting[0].log_dir).parent)
     voters = {member.node_id for member in layout.members if member.votes} if layout else set()
     running = {node.node_id for node in every if _state(node) not in ("down", "suspended")}
@@ -89,13 +95,16 @@ def _majority_warnings(starting: Sequence[LocalNode], every: Iterable[LocalNode]
     if not down or len(down) * 2 < len(voters):
         return ()
     ids = " ".join(map(str, sorted(down)))
-    return (
+    message = (
         "no node becomes ready until a majority of the voters (controllers) runs; "
-        f"voters that are down and that this command does not start: {ids}",
+        f"voters that are down and that this command does not start: {ids}"
     )
+    return (warning("voters-down", message, voters=sorted(down)),)
 
 
-def _plan(chosen: Sequence[LocalNode], warnings: tuple[str, ...], wants: SnapshotRequest, snapshot: Snapshot) -> Plan:
+def _plan(
+    chosen: Sequence[LocalNode], warnings: tuple[Consequence, ...], wants: SnapshotRequest, snapshot: Snapshot
+) -> Plan:
     changes, actions, notes, nodes = [], [], [], []
     for node in chosen:
         resource = _resource(node.node_id, node.log_dir)
@@ -112,9 +121,10 @@ def _plan(chosen: Sequence[LocalNode], warnings: tuple[str, ...], wants: Snapsho
         return Plan(title, notes=tuple(notes), cluster_id=cluster_id, wants=wants)
     arguments, risk = StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE
     if unmounted := check_volumes(Path(chosen[0].log_dir).parent, yes=True):
-        arguments["without_volume"], risk, warnings = True, Risk.DISRUPTIVE, (unmounted, *warnings)
+        arguments["without_volume"], risk = True, Risk.DISRUPTIVE
+        warnings = warning("volume-unmounted", unmounted, "mount the volume, and repeat the command"), *warnings
     step = Step(start_nodes.name, "; ".join(actions), arguments, risk)
-    return Plan(title, tuple(changes), (step,), tuple(notes), warnings, cluster_id, wants)
+    return Plan(title, tuple(changes), (step,), tuple(notes), cluster_id=cluster_id, wants=wants, consequences=warnings)
 
 
 def _action_text(node: LocalNode, before: State) -> str:

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -147,7 +148,7 @@ class RestartWithSettings(NamedTuple):
         configs = [one for node_id in ids for one in found.get(node_id, {}).values() if one.name in edits]
         running = {one.name: one.value for one in reversed(configs) if one.value and not looks_secret(one.name)}
         warnings = override_warnings(options, ids, edits, RunningSettings(found))
-        overridden = tuple(with_commands_for(session.target, warning) for warning in warnings)
+        overridden = tuple(with_commands_for(session.target, text) for text in warnings)
         return cls(restart, [] if for_all else ids, edits, running, overridden)
 
     def check(self) -> None:
@@ -174,7 +175,10 @@ class RestartWithSettings(NamedTuple):
             title=f"change stored settings, and {restarts.title}",
             changes=(*changes, *restarts.changes),
             steps=(store, *map(self._with_topic_defaults, restarts.steps)),
-            warnings=(*restarts.warnings, *self.overridden),
+            consequences=(
+                *restarts.consequences,
+                *(warning("node-setting-overridden", text) for text in self.overridden),
+            ),
             wants=SnapshotRequest(resources=self.wants().resources),
         )
 

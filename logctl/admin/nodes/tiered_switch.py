@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.nodes.cluster_view import look
 from logctl.admin.nodes.features import list_features
 from logctl.client.admin.configs import Entity, describe_each
@@ -40,9 +41,11 @@ class ClusterTiering(NamedTuple):
     topics: tuple[str, ...]
     metadata_configs: Mapping[str, str | None] = {}
 
-    def warnings(self, settings: Mapping[str, str], kafka_version: str | None, *, is_local: bool) -> tuple[str, ...]:
-        """For a node with these settings that is to run this Apache Kafka, or logctl for None. Raises Declined if a
-        tiered topic would become unreadable."""
+    def consequences(
+        self, settings: Mapping[str, str], kafka_version: str | None, *, is_local: bool
+    ) -> tuple[Consequence, ...]:
+        """Return the warnings for a node with these settings that is to run this Apache Kafka, or logctl for None.
+        Raises Declined if a tiered topic would become unreadable."""
         if kafka_version is None:
             obstacle = logctl_obstacle(settings)
         else:
@@ -54,7 +57,8 @@ class ClusterTiering(NamedTuple):
             raise obstacle.refusal(self.topics)
         if obstacle is None or not _names_store(settings):
             return ()
-        return (f"no topic uses tiered storage now, and no topic can use it after this change: {obstacle.reason}",)
+        message = f"no topic uses tiered storage now, and no topic can use it after this change: {obstacle.reason}"
+        return (warning("tier-unusable", message),)
 
 
 def _names_store(settings: Mapping[str, str]) -> bool:

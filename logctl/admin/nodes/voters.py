@@ -22,6 +22,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -91,7 +92,7 @@ class AddVoter(NamedTuple):
             )
         follower = self._follower(quorum)
         change, step = addition(self.node_id, follower["directory_id"], self.listeners)
-        return Plan(title, (change,), (step,), warnings=_warnings(quorum, follower), wants=self.wants())
+        return Plan(title, (change,), (step,), consequences=_warnings(quorum, follower), wants=self.wants())
 
     def _is_meant(self, known: Mapping[str, Any], quorum: Mapping[str, Any]) -> bool:
         """Is the voter the one to be added? It is not when it has gone and the node is back with an empty directory."""
@@ -152,7 +153,7 @@ class RemoveVoter(NamedTuple):
         refuse_minority(quorum, self.node_id)
         change, step = removal(self.node_id, known)
         warnings = tolerance(len(quorum["voters"]) - 1)
-        return Plan(title, (change,), (step,), warnings=warnings, wants=self.wants())
+        return Plan(title, (change,), (step,), consequences=warnings, wants=self.wants())
 
     def _has_none(self, known: State) -> str:
         if known is None:
@@ -209,10 +210,10 @@ def refuse_minority(quorum: Mapping[str, Any], node_id: int) -> None:
         )
 
 
-def _warnings(quorum: Mapping[str, Any], follower: Mapping[str, Any]) -> tuple[str, ...]:
+def _warnings(quorum: Mapping[str, Any], follower: Mapping[str, Any]) -> tuple[Consequence, ...]:
     behind = follower["behind_records"] or 0
     sentence = f"node {follower['node_id']} is {behind:,} metadata records behind, and must catch up to become a voter"
-    late = (sentence,) if behind > 1000 else ()
+    late = (warning("voter-behind", sentence, records=behind),) if behind > 1000 else ()
     return (*late, *tolerance(len(quorum["voters"]) + 1))
 
 
@@ -249,7 +250,7 @@ def voters_in_rack(node_id: int, voters: Collection[int], brokers: Brokers) -> i
     return sum(voter in brokers and brokers[voter].rack == rack for voter in voters) if rack else 0
 
 
-def rack_warnings(voters: Collection[int], brokers: Brokers) -> tuple[str, ...]:
+def rack_warnings(voters: Collection[int], brokers: Brokers) -> tuple[Consequence, ...]:
     """Return a warning if the loss of one rack stops the quorum, although there are racks enough to avoid that."""
     racks = {broker.rack for broker in brokers.values() if broker.rack}
     if len(voters) < _SAFE_COUNT or len(racks) < _SAFE_COUNT:
@@ -258,21 +259,24 @@ def rack_warnings(voters: Collection[int], brokers: Brokers) -> tuple[str, ...]:
     count = voters_in_rack(crowded, voters, brokers)
     if 2 * count < len(voters):
         return ()
-    return (
-        f"with {count} of {len(voters)} voters in rack {brokers[crowded].rack}, its loss stops the metadata quorum",
+    message = (
+        f"with {count} of {len(voters)} voters in rack {brokers[crowded].rack}, its loss stops the metadata quorum"
     )
+    return (warning("voters-in-one-rack", message, rack=brokers[crowded].rack),)
 
 
-def tolerance(voters: int) -> tuple[str, ...]:
-    """What an unusual number of voters means."""
+def tolerance(voters: int, advice: str = "") -> tuple[Consequence, ...]:
+    """Return a warning if the quorum will have one voter or an even number of voters."""
     may_fail = (voters - 1) // 2
     if voters == 1:
-        return ("the metadata quorum will have one voter: while that voter is down, metadata cannot change",)
-    if voters % 2 == 0:
+        message = "the metadata quorum will have one voter: while that voter is down, metadata cannot change"
+    elif voters % 2 == 0:
         tolerated = "no voter" if may_fail == 0 else counted(may_fail, "voter")
         needs = f"the metadata quorum needs {voters // 2 + 1} of {voters} voters"
-        return (f"{needs}: {tolerated} may fail, the same as in a quorum of {counted(voters - 1, 'voter')}",)
-    return ()
+        message = f"{needs}: {tolerated} may fail, the same as in a quorum of {counted(voters - 1, 'voter')}"
+    else:
+        return ()
+    return (warning("voter-count", message, advice, voters=voters),)
 
 
 # -- words -----------------------------------------------------------------------------------------------------------

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, executable_at
 from logctl.admin.remote.file_edits import unit_entries
@@ -23,7 +24,7 @@ class ExecutableChoice(NamedTuple):
 
     copied: Mapping[str, LogctlExecutable]
     upgraded: tuple[str, ...]
-    warnings: tuple[str, ...]
+    consequences: tuple[Consequence, ...]
     histories: Mapping[str, tuple[str, ...]]
     pythons: Mapping[str, str]
 
@@ -55,10 +56,11 @@ def choose_executable(
         if builds.installed.digest == executable.digest:
             continue
         if reason := reason_to_keep(builds, executable.build):
-            warnings.append(
+            message = (
                 f"{executable.path} ({executable.build}) is not copied to {name}, because {reason}: the node keeps "
-                f"{builds.installed}; change it with `logctl node upgrade`"
+                f"{builds.installed}"
             )
+            warnings.append(warning("build-kept", message, "change it with `logctl node upgrade`", machine=name))
         elif builds.words is None:  # there is no process to restart, and the cluster may be down
             histories[name] = builds.history.changed_to(executable.digest).digests
             new.append(name)
@@ -77,7 +79,7 @@ def _pythons(
     machines: Mapping[str, MachineSurvey],
     site: SiteBuilds,
     copied: Mapping[str, LogctlExecutable],
-) -> tuple[dict[str, str], tuple[str, ...]]:
+) -> tuple[dict[str, str], tuple[Consequence, ...]]:
     """Return by machine the interpreter for the copied executable, or else for the installed executable, and warnings.
 
     A node that has lost its Python keeps its unit's interpreter, so that the node can still get other settings. Raises
@@ -93,7 +95,8 @@ def _pythons(
             pythons[host.name] = python_for(nodes, host, site.machines[host.name].installed, command)
         except OperationFailed as error:
             pythons[host.name] = python_in(host, command)
-            warnings.append(f"the next start of the node on {host.name} may fail: {error.with_hint()}")
+            message = f"the next start of the node on {host.name} may fail: {error.with_hint()}"
+            warnings.append(warning("python-missing", message, machine=host.name))
     return {name: python for name, python in pythons.items() if python}, tuple(warnings)
 
 
@@ -113,13 +116,15 @@ def reason_to_keep(machine: MachineBuilds, build: ExecutableBuild) -> str | None
 
 def _mixed_builds(
     site: SiteBuilds, executable: LogctlExecutable, new: Sequence[str], upgraded: Sequence[str]
-) -> Iterator[str]:
+) -> Iterator[Consequence]:
     """Yield a warning if the new machines get another build than some installed machines keep."""
     unchanged = {name: machine for name, machine in site.machines.items() if name not in (*new, *upgraded)}
     by_build = site._replace(machines=unchanged).by_build()
     if others := {build: names for build, names in by_build.items() if build.digest != executable.digest}:
         builds = "; ".join(f"{build} on {', '.join(names)}" for build, names in others.items())
-        yield (
-            f"{', '.join(new)} would get {executable.build}, but the cluster has another build ({builds}); "
-            "give the cluster's build with --executable, or run `logctl node upgrade --rolling` afterwards"
+        yield warning(
+            "mixed-builds",
+            f"{', '.join(new)} would get {executable.build}, but the cluster has another build ({builds})",
+            "give the cluster's build with --executable, or run `logctl node upgrade --rolling` afterwards",
+            machines=list(new),
         )

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.contexts.inventory import RemoteHost
@@ -19,6 +20,7 @@ from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.survey import MachineSurvey
 
 _NAMED_PARTITIONS: Final = 50
+_MOUNT: Final = "if the data disk is only unmounted, mount it instead of formatting"
 
 
 class Formatting(NamedTuple):
@@ -28,7 +30,7 @@ class Formatting(NamedTuple):
     directories: tuple[str, ...] = ()
     replaces_data: bool = False
     risk: Risk = Risk.SAFE
-    loss: str = ""
+    loss: Consequence | None = None
 
 
 def formatting_of(machine: MachineSurvey, settings: Mapping[str, str], *, has_cluster: bool) -> Formatting:
@@ -54,19 +56,21 @@ def with_loss(
     if not formatting.replaces_data:
         return formatting
     lacks = f"node {host.node_id} has no data in {', '.join(formatting.directories)} on {host.name}"
-    lacks += "; if the data disk is only unmounted, mount it instead of formatting"
     if cluster is None:
         loss = f"{lacks}. The cluster did not answer, so the node's replicas are unknown: "
         loss += "if the node is formatted, any partition without another in-sync replica loses its records"
-        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
+        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=warning("unchecked", loss, _MOUNT, node=host.node_id))
     held = held_by(int(host.node_id or 0), cluster)
     only = [item for item in held if not {*item.partition.isr, *(item.partition.elr or ())}.difference(emptied)]
     if only:
-        names = join_names([place_text(item.place) for item in only], _NAMED_PARTITIONS)
+        places = [place_text(item.place) for item in only]
+        names = join_names(places, _NAMED_PARTITIONS)
         extent = "" if machine.cluster_id is None else ", unless they are in the node's other directories"
         loss = f"{lacks}. {counted(len(only), 'partition')} had no other in-sync replica: {names}"
         loss += f". If the node is formatted, the records of these partitions are lost{extent}"
-        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
+        lost = warning("records-formatted", loss, _MOUNT, node=host.node_id, partitions=places)
+        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=lost)
     if held:
         lacks += f". If formatted, the node copies its {counted(len(held), 'replica')} from other brokers"
-    return formatting._replace(risk=Risk.DISRUPTIVE, loss=lacks) if held or machine.settings_text else formatting
+    emptied_node = warning("node-emptied", lacks, _MOUNT, node=host.node_id)
+    return formatting._replace(risk=Risk.DISRUPTIVE, loss=emptied_node) if held or machine.settings_text else formatting

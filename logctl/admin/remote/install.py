@@ -26,6 +26,7 @@ import posixpath
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.file_defaults import FILE_DEFAULTS, FileDefaultsChange, reversed_change
@@ -109,8 +110,8 @@ class _PlannedFile(NamedTuple):
 
 
 class InstallNodes(NamedTuple):
-    """A resolved request. `executables`: for the machines that need one, by name. `summary` and `warnings` are about
-    the cluster as a whole. `histories`: the new build history of each machine whose executable is replaced.
+    """A resolved request. `executables`: for the machines that need one, by name. `summary` and `consequences` are
+    about the cluster as a whole. `histories`: the new build history of each machine whose executable is replaced.
     `pythons`: the interpreter of each machine whose executable has compiled libraries."""
 
     nodes: tuple[PlannedNode, ...]
@@ -119,7 +120,7 @@ class InstallNodes(NamedTuple):
     run_as: str | None
     kafka_home: str | None
     summary: tuple[str, ...]
-    warnings: tuple[str, ...]
+    consequences: tuple[Consequence, ...]
     histories: Mapping[str, tuple[str, ...]] = {}
     pythons: Mapping[str, str] = {}
 
@@ -132,21 +133,30 @@ class InstallNodes(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         snapshot.raise_any_failure()
         names, cluster_id = ", ".join(node.host.name for node in self.nodes), self.security.cluster_id
-        pairs, warnings = [], list(self.warnings)
+        pairs, warnings = [], list(self.consequences)
         for node in self.nodes:
             change, step = self._machine(node, snapshot.states[Resource(KIND, node.host.name)] or {})
             if change.before != change.after:
                 pairs.append((change, step))
                 warnings += _change_warnings(node, is_running=(change.before or {})["service"] == "active")
-                warnings += self._lost_and_found(node)
-            warnings += self._kept(node)
+                warnings += [warning("lost-and-found", text) for text in self._lost_and_found(node)]
+            warnings += [warning("inventory-differs", text) for text in self._kept(node)]
+            warnings += _open_directories(node)
         pairs += [vote_step(node.host, node.vote_listener) for node in self.nodes if node.vote_listener]
         if not pairs:
             notes = (f"the nodes are already installed and running: {names}",)
-            return Plan(f"install {names}", notes=notes, warnings=tuple(warnings), cluster_id=cluster_id)
+            return Plan(f"install {names}", notes=notes, consequences=tuple(warnings), cluster_id=cluster_id)
         changes, steps = zip(*pairs, strict=True)
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
-        return Plan(f"install {names}", changes, steps, (), tuple(warnings), cluster_id, wants, self.summary)
+        return Plan(
+            f"install {names}",
+            changes,
+            steps,
+            cluster_id=cluster_id,
+            wants=wants,
+            summary=self.summary,
+            consequences=tuple(warnings),
+        )
 
     def _machine(self, node: PlannedNode, seen: Mapping[str, Any]) -> tuple[Change, Step]:
         """Return the change and the step of one machine. Raises StalePlan and OperationFailed."""
@@ -270,9 +280,6 @@ class InstallNodes(NamedTuple):
                 f"existing systemd unit) in the inventory; to change to {ENGINE_NAMES[host.engine]}, use "
                 "`logctl node switch-engine`"
             )
-        for path, mode in node.machine.open_among(directories_in(node.settings)).items():
-            chmod = f"logctl node exec {host.name} --sudo -- chmod 700 {shell_words.quote(path)}"
-            yield f"every user of {host.name} can enter the log directory {path} (mode {mode}): run `{chmod}`"
         for name, value in (("node.id", str(host.node_id)), ("log.dirs", ",".join(data_directories(host)))):
             if name not in node.edits and node.settings.get(name, value) != value:
                 kept = f"{host.name} keeps {name}={node.settings[name]}"
@@ -293,24 +300,40 @@ def _settings_file(node: PlannedNode) -> _PlannedFile:
     return _PlannedFile(path, edited, present, effective(present, node.edits))
 
 
-def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[str]:
+def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[Consequence]:
     host, before = node.host, node.machine.settings
     if is_running:
-        yield f"the node on {host.name} is running, and will use the newly installed files only after a restart"
+        message = f"the node on {host.name} is running, and will use the newly installed files only after a restart"
+        yield warning("restart-needed", message, machine=host.name)
     elif node.formatting.loss:
         yield node.formatting.loss
     if missing := missing_protections(node.settings):
-        yield f"{host.name} has {missing_text(missing)}: let only trusted machines reach its ports"
+        message = f"{host.name} has {missing_text(missing)}: let only trusted machines reach its ports"
+        yield warning("node-unprotected", message, machine=host.name)
     if before and "broker" in roles_in(before) and "broker" not in roles_in(node.settings):
-        yield (
+        message = (
             f"node {host.node_id} on {host.name} loses the broker role at its next restart: "
             f"first move its replicas to other brokers with `logctl node drain {host.node_id}`"
         )
+        yield warning("broker-role-lost", message, machine=host.name)
     for name in ("default.replication.factor", "min.insync.replicas"):
         if name not in node.settings and before.get(name, "1") != "1":
-            yield f"{host.name}: {name} falls from {before[name]} to the brokers' default, 1"
+            message = f"{host.name}: {name} falls from {before[name]} to the brokers' default, 1"
+            yield warning("node-default-falls", message, machine=host.name, setting=name)
     if is_secured(before) and (added := set(host_names(host, node.settings)) - set(host_names(host, before))):
-        yield f"{host.name} needs a certificate for {', '.join(sorted(added))}: run `logctl node renew-certificates`"
+        message = (
+            f"{host.name} needs a certificate for {', '.join(sorted(added))}: run `logctl node renew-certificates`"
+        )
+        yield warning("certificate-needed", message, machine=host.name)
+
+
+def _open_directories(node: PlannedNode) -> Iterator[Consequence]:
+    """Yield a warning for each log directory that other users can enter."""
+    name = node.host.name
+    for path, mode in node.machine.open_among(directories_in(node.settings)).items():
+        chmod = f"logctl node exec {name} --sudo -- chmod 700 {shell_words.quote(path)}"
+        message = f"every user of {name} can enter the log directory {path} (mode {mode}): run `{chmod}`"
+        yield warning("node-unprotected", message, machine=name)
 
 
 def _read_files(node: PlannedNode, unit: _PlannedFile) -> list[list[str]]:

@@ -8,6 +8,7 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, distinct, warning
 from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.configs.file_defaults import FileDefaultsChange, file_defaults_change
@@ -93,7 +94,7 @@ class InstallRequest(NamedTuple):
         with machines_of(session) as machines:
             choice = choose_executable(machines, chosen, site.machines, executable)
         session.deadline.renew()
-        summary, warnings = tuple(site.summary()), (*choice.warnings, *site.warnings(nodes))
+        summary, warnings = tuple(site.summary()), (*choice.consequences, *site.consequences(nodes))
         operation: Operation = InstallNodes(
             nodes,
             choice.copied,
@@ -447,13 +448,22 @@ class _Site:
                 f"its CA and the password of user {ADMIN} are kept in {self.security.folder} on this machine"
             )
 
-    def warnings(self, nodes: Sequence[PlannedNode]) -> tuple[str, ...]:
+    def consequences(self, nodes: Sequence[PlannedNode]) -> tuple[Consequence, ...]:
         expiry = self.security.expiry_warnings() if any(node.needs_certificate for node in nodes) else ()
         source = self._request.config or ""  # a file may be Apache Kafka's, so its mistakes are only warnings
         mistakes = (error for node in nodes for error in setting_mistakes(node.host, node.machine, self._given, source))
-        of_settings = *map(mistake_text, mistakes), *self._inventory_warnings(), *self._override_warnings(nodes)
-        of_cluster = *self._quorum_warnings(nodes), *self._address_warnings(nodes)
-        return (*dict.fromkeys(of_settings), *of_cluster, *self._login_warnings(nodes), *expiry)
+        return distinct(
+            (
+                *(warning("node-setting-doubtful", mistake_text(mistake)) for mistake in mistakes),
+                *(warning("inventory-differs", text) for text in self._inventory_warnings()),
+                *(warning("node-setting-overridden", text) for text in self._override_warnings(nodes)),
+                *(warning("voters-unconfirmed", text) for text in self._quorum_warnings(nodes)),
+                *self._voter_count_warnings(nodes),
+                *(warning("node-address-changes", text) for text in self._address_warnings(nodes)),
+                *(warning("context-login-kept", text) for text in self._login_warnings(nodes)),
+                *(warning("ca-expires", text) for text in expiry),
+            )
+        )
 
     def _inventory_warnings(self) -> Iterator[str]:
         """Yield the settings that the installation writes and the inventory lacks."""
@@ -492,15 +502,20 @@ class _Site:
                 yield f"node {node_id} is a quorum voter, but is not in the inventory"
             elif membership.is_new and names[node_id] not in present:
                 yield f"{names[node_id]} is an initial quorum voter of the new cluster, but is not installed yet"
-        voters = {*membership.voters, *(node.host.node_id for node in nodes if node.vote_listener)}
-        if len(voters) % 2 == 0 and (membership.is_new or len(voters) > len(membership.voters)):
-            yield from tolerance(len(voters))
         if not membership.is_new and membership.quorum is None:
             assumed = ", ".join(map(str, membership.voters))
             yield f"the cluster did not answer; check that its quorum voters are the nodes {assumed}"
         for node in nodes:
             if not node.vote_listener and self._lacks_vote(node.host, roles_in(node.settings)):
                 yield f"{node.host.name} is not a quorum voter yet: restart the node, then repeat this command"
+
+    def _voter_count_warnings(self, nodes: Sequence[PlannedNode]) -> tuple[Consequence, ...]:
+        """Return a warning if the installation leads to an even number of voters."""
+        if (membership := self._membership) is None:
+            return ()
+        voters = {*membership.voters, *(node.host.node_id for node in nodes if node.vote_listener)}
+        is_changed = membership.is_new or len(voters) > len(membership.voters)
+        return tolerance(len(voters)) if is_changed and len(voters) % 2 == 0 else ()
 
     def _login_mechanism(self) -> str | None:
         """Return the SASL mechanism of the operator's login. A new secured cluster's login does not exist yet."""

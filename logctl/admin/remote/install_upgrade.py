@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.guard import harm_sentences, unallowed
 from logctl.admin.changes.operation import Operation, Plan, SimpleOperation, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -21,6 +23,8 @@ def _combined_plan(installation: Operation, upgrade: Operation, snapshot: Snapsh
         restarts = upgrade.plan(snapshot)
     except Declined as error:
         return without_upgrade(installation, error.message).plan(snapshot)
+    if harms := unallowed(restarts, ()):
+        return without_upgrade(installation, "; ".join(harm_sentences(harms))).plan(snapshot)
     files = installation.plan(snapshot)
     plan = merge_plans(files.title, (files._replace(notes=()), restarts), files.cluster_id)
     return plan._replace(wants=SnapshotRequest(resources=(*files.wants.resources, *restarts.wants.resources)))
@@ -29,12 +33,10 @@ def _combined_plan(installation: Operation, upgrade: Operation, snapshot: Snapsh
 def without_upgrade(installation: Operation, reason: str) -> Operation:
     """Return the installation with a warning that running nodes keep their build, which gives the `reason`."""
 
-    def warned(snapshot: Snapshot) -> Plan:
-        plan = installation.plan(snapshot)
-        warning = f"running nodes keep their executable: {reason}; change it with `logctl node upgrade`"
-        return plan._replace(warnings=(*plan.warnings, warning))
-
-    return SimpleOperation(installation.wants(), warned)
+    kept = warning(
+        "not-upgraded", f"running nodes keep their executable: {reason}", "change it with `logctl node upgrade`"
+    )
+    return SimpleOperation(installation.wants(), lambda snapshot: installation.plan(snapshot).with_consequences([kept]))
 
 
 def with_upgrade(

@@ -17,6 +17,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.guard import harm_sentences, unallowed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.changes.state_check import agrees
@@ -42,7 +44,7 @@ from logctl.admin.remote.units import (
     unit_of,
 )
 from logctl.admin.remote.votes import vote_step
-from logctl.common.errors import DeadlineExceeded, Declined, Unreachable
+from logctl.common.errors import DeadlineExceeded, Unreachable
 
 
 class MachineDecommission(NamedTuple):
@@ -101,9 +103,9 @@ class MachineDecommission(NamedTuple):
             *([Change(machine[0].about[0], {}, OUT_OF_USE)] if machine else ()),
         )
         is_replaced = bool(promotion.steps) or len(votes) != 1
-        warnings = (*plan.warnings, *promotion.warnings, *self._warnings(snapshot, state, is_replaced))
+        warnings = (*promotion.consequences, *self._warnings(snapshot, state, is_replaced))
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
-        plan = plan._replace(changes=changes, steps=tuple(steps), notes=(), warnings=warnings, wants=wants)
+        plan = plan._replace(changes=changes, steps=tuple(steps), notes=(), wants=wants).with_consequences(warnings)
         plan = self.site.refreshed(plan, [self.host.name])
         return plan._replace(steps=tuple(step._replace(undo=None) for step in plan.steps))
 
@@ -112,10 +114,11 @@ class MachineDecommission(NamedTuple):
         refusals = []
         for spare in self.spares:
             [host] = spare.hosts
-            try:
-                restart = services_restart(spare).plan(snapshot if checks_restart else snapshot._replace(topics={}))
-            except Declined as refusal:
-                refusals.append(f"{host.name} does not take over the vote, which needs a restart: {refusal.message}")
+            restart = services_restart(spare).plan(snapshot if checks_restart else snapshot._replace(topics={}))
+            if harms := unallowed(restart, ()):
+                reason = "; ".join(harm_sentences(harms))
+                message = f"{host.name} does not take over the vote, which needs a restart: {reason}"
+                refusals.append(warning("vote-not-replaced", message, machine=host.name))
                 continue
             present = self.site.found.machines[host.name].settings
             stated = inventory_edits(host._replace(roles=host.roles or ROLES), present)
@@ -129,8 +132,10 @@ class MachineDecommission(NamedTuple):
             pairs.append(vote_step(host, str(controller_listener(host, {**present, **edits}))))
             changes, steps = zip(*pairs, strict=True)
             voters = {*staying_voters(snapshot.states[QUORUM] or {}, self.operation.node_id), int(host.node_id or 0)}
-            return Plan("", changes, steps, warnings=(*restart.warnings, *rack_warnings(voters, snapshot.brokers)))
-        return Plan("", warnings=tuple(refusals))
+            return Plan(
+                "", changes, steps, consequences=(*restart.consequences, *rack_warnings(voters, snapshot.brokers))
+            )
+        return Plan("", consequences=tuple(refusals))
 
     def _machine_steps(self, state: Mapping[str, Any]) -> list[Step]:
         if agrees(state, OUT_OF_USE):
@@ -157,15 +162,16 @@ class MachineDecommission(NamedTuple):
             f"`logctl node decommission {host.node_id} --drain` to {left_to_do(host)}"
         )
 
-    def _warnings(self, snapshot: Snapshot, state: Mapping[str, Any], is_replaced: bool) -> Iterator[str]:
+    def _warnings(self, snapshot: Snapshot, state: Mapping[str, Any], is_replaced: bool) -> Iterator[Consequence]:
         if "unreachable" in state and self.host.node_id not in snapshot.brokers:
-            yield self._if_lost(state)
+            yield warning("machine-unreachable", self._if_lost(state), machine=self.host.name)
         elif "unreachable" in state:
-            yield f"{state['unreachable']}; unless the machine answers, this is left to do: {left_to_do(self.host)}"
+            advice = f"unless the machine answers, this is left to do: {left_to_do(self.host)}"
+            yield warning("machine-unreachable", state["unreachable"], advice, machine=self.host.name)
         if not is_replaced:
             advice = "to keep the number of voters, first install another machine with `logctl node install`"
             voters = (snapshot.states[QUORUM] or {})["voters"]
-            yield from (f"{warning}; {advice}" for warning in tolerance(len(voters) - 1))
+            yield from tolerance(len(voters) - 1, advice)
 
 
 def _with_present_roles(snapshot: Snapshot, site: QuorumSite) -> Snapshot:

@@ -16,12 +16,13 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, NotRequired, cast
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.engine_switch import LOSSES, METRICS_WARNINGS, or_put_back
+from logctl.admin.nodes.engine_switch import engine_warnings, or_put_back
 from logctl.admin.nodes.features import list_features
 from logctl.admin.nodes.restart import rolled
 from logctl.admin.nodes.tiered_switch import cluster_tiering
@@ -174,7 +175,9 @@ def _refuse_lost_and_found(nodes: RemoteNodes, host: RemoteHost, flags: EngineFl
             raise refusal
 
 
-def _tier_warnings(cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, flags: EngineFlags) -> tuple[str, ...]:
+def _tier_warnings(
+    cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, flags: EngineFlags
+) -> tuple[Consequence, ...]:
     """Raises Declined if the node could not read its remote segments or metadata with these flags."""
     path = places_of(host).settings
     settings = settings_in(node_texts(nodes, host, Deadline(_QUERY_S)).get(path, ""), f"{path} on {host.name}")
@@ -184,7 +187,7 @@ def _tier_warnings(cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, flags
         version = query_machine(nodes, host, [script_text("kafka_version"), flags.kafka_home], Deadline(_QUERY_S))[
             "version"
         ]
-    warnings = tiering.warnings(settings, version, is_local=False)
+    warnings = tiering.consequences(settings, version, is_local=False)
     if version and is_older_release(version):
         levels = {feature.name: feature.level for feature in list_features(cluster, Deadline(_QUERY_S)).found}
         hint = f"unpack a newer Apache Kafka on {host.name}, and name its folder with --kafka-home DIR"
@@ -233,7 +236,7 @@ def _builds_of(installations: Mapping[str, Installation], choice: ProgramChoice)
 def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoice) -> ReplacePrograms:
     """Reads and checks every machine, so that none is stopped unless all can run their new program."""
     programs = {}
-    warnings: list[str] = []
+    warnings: list[Consequence] = []
     with machines_of(session) as nodes:
         installations = {host.name: installation_of(nodes, host) for host in machines.hosts}
         chosen = {host.name: choice.applied(host, installations[host.name]) for host in machines.hosts}
@@ -260,7 +263,7 @@ def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoic
             raise OperationFailed(message, "name the build with --executable FILE")
         _refuse_unreadable(session.cluster, builds[digest])
         _refuse_distant_releases(session.cluster, operation.nodes, builds[digest])
-    return operation._replace(warnings=tuple(dict.fromkeys(warnings)))
+    return operation._replace(tier_warnings=tuple(warnings))
 
 
 class ReplacePrograms(NamedTuple):
@@ -270,7 +273,7 @@ class ReplacePrograms(NamedTuple):
     installations: Mapping[str, Installation]
     programs: Mapping[str, NodeProgram]
     choice: ProgramChoice
-    warnings: tuple[str, ...] = ()
+    tier_warnings: tuple[Consequence, ...] = ()
 
     @property
     def builds(self) -> dict[str, ExecutableBuild]:
@@ -297,19 +300,22 @@ class ReplacePrograms(NamedTuple):
             Change(Resource(_KIND, name), self.installations[name].program.state(), {**wanted.state(), BY_STEP: True})
             for name, wanted in self.programs.items()
         )
-        warnings = (*self.nodes.warnings(snapshot), *self.warnings)
+        warnings = (*self.nodes.consequences(snapshot), *self.tier_warnings)
         if engine is not None:
-            warnings += (*LOSSES[engine], METRICS_WARNINGS[engine], *self._inventory_warnings(engine))
+            warnings += (*engine_warnings(engine, has_metrics=True), *self._inventory_warnings(engine))
         steps, resources = tuple(map(self._step, self.nodes.hosts)), tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, warnings=warnings, wants=SnapshotRequest(resources=resources))
+        plan = Plan(
+            title, changes, steps, allowed=self.nodes.options.allowed, wants=SnapshotRequest(resources=resources)
+        )
+        return plan.with_consequences(warnings)
 
-    def _inventory_warnings(self, engine: str) -> list[str]:
+    def _inventory_warnings(self, engine: str) -> list[Consequence]:
         names = ", ".join(host.name for host in self.nodes.hosts if host.engine != engine)
-        warning = (
+        message = (
             f"after the switch to {ENGINE_NAMES[engine]}, set `engine: {engine}` for {names} in the context's "
             "inventory, and set each node's `service` to the name of its systemd unit, which the switch does not rename"
         )
-        return [warning] if names else []
+        return [warning("inventory-differs", message)] if names else []
 
     def _step(self, host: RemoteHost) -> Step:
         (installed, _, machine), wanted, builds = self.installations[host.name], self.programs[host.name], self.builds
@@ -461,11 +467,11 @@ def _check_step(session: Session, nodes: RemoteNodes, arguments: ReplaceArgument
 
 
 def _replacing(session: Session, wanted: NodeProgram, data: bytes | None, arguments: ReplaceArguments) -> RunningAction:
-    cluster, deadline = session.cluster, session.deadline
+    deadline = session.deadline
 
     def step(service: _ReplacedService) -> RunningAction:
         resource = Resource(_KIND, arguments["node"])
-        outcomes = yield from rolled(cluster, resource, service, arguments, deadline)
+        outcomes = yield from rolled(session, resource, service, arguments)
         outcomes.sentences[resource] = f"the node on {resource.name} now runs {service.verify()}"
         return outcomes
 

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, SimpleOperation, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -118,15 +119,18 @@ class QuorumSite(NamedTuple):
                 changes.append(change)
                 steps.append(step._replace(about=(*step.about, *voting[-1].about)))  # not after a refused change
         warnings = (
-            f"{BOOTSTRAP_SERVERS} on {name} keeps the old voters until `logctl node install {name}`: {error.message}"
+            warning(
+                "machine-unreachable",
+                f"{BOOTSTRAP_SERVERS} on {name} keeps the old voters until `logctl node install {name}`: "
+                f"{error.message}",
+                machine=name,
+            )
             for name, error in self.found.failures.items()
             if name not in left_out
         )
         added = (change.resource for change in changes[len(plan.changes) :])
         wants = plan.wants._replace(resources=(*plan.wants.resources, *added))
-        return plan._replace(
-            changes=tuple(changes), steps=tuple(steps), warnings=(*plan.warnings, *warnings), wants=wants
-        )
+        return plan._replace(changes=tuple(changes), steps=tuple(steps), wants=wants).with_consequences(warnings)
 
 
 def with_voter_settings(session: Session, operation: Operation, left_out: Collection[str] = ()) -> Operation:

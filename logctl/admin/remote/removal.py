@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, observe_topics
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
@@ -91,7 +92,7 @@ def checked_removal(plan: Plan, session: Session) -> Plan:
             f"the cluster did not answer, so the nodes to remove ({', '.join(names)}) may still have replicas or "
             "be quorum voters"
         )
-        plan = plan._replace(warnings=(*plan.warnings, unchecked))
+        plan = plan.with_consequences([warning("removal-unchecked", unchecked, machines=list(names))])
     elif is_shrinking:
         unvoted = {step.arguments["node"] for step in plan.steps if step.action == "vote.remove"}
         for name in names:

@@ -22,6 +22,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -60,13 +61,15 @@ class RenewArguments(VerifyArguments):
 
 
 class RenewalRequest(NamedTuple):
-    """`restarts`: False leaves nodes of Apache Kafka running with their old certificates."""
+    """`restarts`: False leaves nodes of Apache Kafka running with their old certificates. `unused`: sentences about
+    options that have no effect."""
 
     nodes: tuple[str, ...]
     days: int
     ca: str | None
     restarts: bool
     options: RollingOptions
+    unused: tuple[str, ...] = ()
 
     def check(self) -> None:
         if not 1 <= self.days <= _MOST_DAYS:
@@ -92,7 +95,7 @@ class RenewalRequest(NamedTuple):
         warn_of_unlisted(session, hosts)  # a cluster that has answered also gets the entry in its shared journal
         stale = [node.host.name for node in renewed if node.needs_restart] if self.restarts else []
         restart = self._restart(session, stale) if stale else None
-        return _Renewal(renewed, security, self.days, restart, security.expiry_warnings(self.days))
+        return _Renewal(renewed, security, self.days, restart, security.expiry_warnings(self.days), self.unused)
 
     def _restart(self, session: Session, names: list[str]) -> Operation:
         try:
@@ -145,6 +148,7 @@ class _Renewal(NamedTuple):
     days: int
     restart: Operation | None
     expiry_warnings: tuple[str, ...]
+    unused: tuple[str, ...] = ()
 
     def check(self) -> None:
         """Do nothing, because the machines were checked when they were read."""
@@ -158,7 +162,9 @@ class _Renewal(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"renew the certificates of {', '.join(node.host.name for node in self.nodes)}"
-        changes, steps, checks, warnings = [], [], [], list(self.expiry_warnings)
+        changes, steps, checks = [], [], []
+        warnings = [warning("options-doubtful", text) for text in self.unused]
+        warnings += [warning("ca-expires", text) for text in self.expiry_warnings]
         for node in self.nodes:
             is_loaded = node.is_running and (self.restart is not None or not node.needs_restart)
             after = {"renewed": True, **({"presented": True} if is_loaded else {})}
@@ -167,8 +173,9 @@ class _Renewal(NamedTuple):
             if is_loaded:
                 checks.append(_verify_step(node))
             else:
-                warnings.append(f"{node.host.name} will present the new certificate after its next start")
-        plans = [Plan(title, tuple(changes), tuple(steps), warnings=tuple(warnings))]
+                message = f"{node.host.name} will present the new certificate after its next start"
+                warnings.append(warning("restart-needed", message, machine=node.host.name))
+        plans = [Plan(title, tuple(changes), tuple(steps), consequences=tuple(warnings))]
         plans += [self.restart.plan(snapshot)._replace(wants=SnapshotRequest())] if self.restart else []
         return merge_plans(title, [*plans, Plan(title, steps=tuple(checks))], self.security.cluster_id)
 

@@ -38,12 +38,10 @@ class RollingTarget(NamedTuple):
         return self.ssh or (self.data is None and bool(node_hosts(session.connection_settings.context)))
 
     def remote(self, session: Session, *, checks_certificates: bool = True) -> InventoryNodes:
-        from logctl.admin.remote.services import inventory_nodes, refuse_uncertified
+        from logctl.admin.remote.services import inventory_nodes, with_checked_certificates
 
         nodes = inventory_nodes(session, self.nodes, self.options)
-        if checks_certificates:
-            refuse_uncertified(session, nodes)
-        return nodes
+        return with_checked_certificates(session, nodes) if checks_certificates else nodes
 
     def local(self, session: Session) -> RestartNodes:
         if not all(node.isdecimal() for node in self.nodes):

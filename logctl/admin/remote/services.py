@@ -11,13 +11,21 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Operation, Risk, SimpleOperation, Step
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import restart_plan, rolled
-from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
+from logctl.admin.nodes.rolling import (
+    NODE_TIMEOUT_S,
+    OUTAGE,
+    RollingArguments,
+    RollingFacts,
+    RollingOptions,
+    rolling_facts,
+)
 from logctl.admin.remote.events import last_event, refuse_failure
 from logctl.admin.remote.expected_change import ExpectedChange, is_repetition, remember_change, verify_change
 from logctl.admin.remote.fatal_line import with_fatal_line
@@ -129,12 +137,14 @@ class _InstallingService(RemoteService):
 
 
 class InventoryNodes(NamedTuple):
-    """The machines of a rolling operation in their order, with the run of each service by the machine's name."""
+    """The machines of a rolling operation in their order, with the run of each service by the machine's name.
+    `uncertified`: the warnings about certificates that lack an advertised host."""
 
     hosts: tuple[RemoteHost, ...]
     runs: Mapping[str, str]
     facts: RollingFacts
     options: RollingOptions
+    uncertified: tuple[Consequence, ...] = ()
 
     def name(self, host: RemoteHost) -> str:
         controller = ", the active controller" if host.node_id == self.facts.controller else ""
@@ -145,10 +155,10 @@ class InventoryNodes(NamedTuple):
         blocking, timeout_s = self.options
         return {"node": host.name, "node_id": host.node_id, "blocking": blocking, "timeout_s": timeout_s}
 
-    def warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
-        """Raises Declined for restarts that would interrupt clients."""
+    def consequences(self, snapshot: Snapshot) -> tuple[Consequence, ...]:
+        """Return the warnings about restarts that would interrupt clients or the quorum."""
         running = {int(host.node_id or 0): bool(self.runs[host.name]) for host in self.hosts}
-        return self.facts.warnings(running, snapshot.topics, self.options.blocking)
+        return *self.uncertified, *self.facts.restart_warnings(running, snapshot.topics)
 
 
 def inventory_nodes(session: Session, names: Sequence[str], options: RollingOptions) -> InventoryNodes:
@@ -210,16 +220,14 @@ def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: boo
     return [host for host in hosts if host.node_id in facts.members | facts.observers]
 
 
-def refuse_uncertified(session: Session, chosen: InventoryNodes) -> None:
-    """Raise Declined for a node whose certificate lacks an advertised host; with --blocking, only warn."""
+def with_checked_certificates(session: Session, chosen: InventoryNodes) -> InventoryNodes:
+    """Return the nodes with a warning for each certificate that lacks an advertised host."""
     with machines_of(session) as nodes:
         machines = survey(nodes, chosen.hosts).machines
     session.deadline.renew()
-    for host in chosen.hosts:
-        if host.name in machines and (refusal := uncertified(host, machines[host.name])):
-            if not chosen.options.blocking:
-                raise refusal
-            session.cluster.warn_operator(refusal.with_hint())
+    faults = [(host, uncertified(host, machines[host.name])) for host in chosen.hosts if host.name in machines]
+    warnings = (warning(OUTAGE, fault.message, fault.hint, node=host.node_id) for host, fault in faults if fault)
+    return chosen._replace(uncertified=tuple(warnings))
 
 
 def services_restart(
@@ -231,7 +239,9 @@ def services_restart(
         _restart_step(nodes, host, command, expected[host.name] if expected else None) for host in nodes.hosts
     )
     title = f"restart {', '.join(host.name for host in nodes.hosts)}"
-    return SimpleOperation(SnapshotRequest(None), lambda snapshot: restart_plan(title, steps, nodes.warnings(snapshot)))
+    return SimpleOperation(
+        SnapshotRequest(None), lambda snapshot: restart_plan(title, steps, nodes.consequences(snapshot), nodes.options)
+    )
 
 
 def _restart_step(
@@ -278,9 +288,9 @@ def _restarting(session: Session, arguments: RestartServiceArguments) -> Running
     with machines_of(session) as nodes, on_own_machine(session, nodes, host_named(nodes, name)):
         if not expected:
             plain = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
-            return (yield from rolled(session.cluster, resource, plain, arguments, session.deadline))
+            return (yield from rolled(session, resource, plain, arguments))
         service = _InstallingService(session, nodes, arguments, expected)
-        outcomes = yield from rolled(session.cluster, resource, service, arguments, session.deadline)
+        outcomes = yield from rolled(session, resource, service, arguments)
         if service.is_current:
             outcomes.seen[resource] = {"restarted": True, BY_STEP: True}  # the state that ends the step
             outcomes.sentences[resource] = (

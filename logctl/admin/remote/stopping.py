@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, SimpleOperation, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic
@@ -15,7 +16,14 @@ from logctl.admin.journal.cluster_lock import only_restart_on
 from logctl.admin.journal.journal import Journal
 from logctl.admin.nodes.cluster_view import look
 from logctl.admin.nodes.listening import has_listening_server
-from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingFacts, rolling_facts, wait_until_safe
+from logctl.admin.nodes.rolling import (
+    NODE_TIMEOUT_S,
+    OUTAGE,
+    RollingFacts,
+    RollingOptions,
+    rolling_facts,
+    wait_until_safe,
+)
 from logctl.admin.remote.events import last_event
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import machines_of
@@ -48,37 +56,39 @@ class StopRequest(NamedTuple):
         hosts = [listed[name] for name in select(listed, self.nodes)]
         with uncounted(session.deadline), machines_of(session) as nodes:
             running = [host for host in hosts if service_run(nodes, host) or service_state(nodes, host)["running"]]
-        warnings: tuple[str, ...] = ()
-        if running and (found := self._cluster(session)):
+        warnings: tuple[Consequence, ...] = ()
+        found = self._cluster(session) if running else None
+        if isinstance(found, LogctlError):
+            message = f"the cluster did not answer, so logctl did not check what the stop interrupts: {found.message}"
+            warnings = (warning(OUTAGE, message, found.hint),)
+        elif found:
             facts, topics = found
             running.sort(key=lambda host: (host.node_id in facts.voters, host.node_id == facts.controller))
-            warnings = facts.stop_warnings([int(host.node_id or 0) for host in running], topics, self.blocking)
-        elif running:
-            warnings = ("the cluster did not answer, so logctl did not check what the stop interrupts",)
+            warnings = facts.stop_warnings([int(host.node_id or 0) for host in running], topics)
         notes = tuple(f"node {host.node_id} on {host.name} is not running" for host in hosts if host not in running)
         wants = SnapshotRequest(resources=tuple(unit_of(host.name) for host in hosts))
 
         def plan(snapshot: Snapshot) -> Plan:
             changes = tuple(Change(unit_of(host.name), {"running": True}, {"running": False}) for host in running)
             title = f"stop {', '.join(host.name for host in hosts)}"
-            return Plan(title, changes, self._steps(running), notes, warnings, session.expected_cluster_id, wants)
+            stops = Plan(
+                title, changes, self._steps(running), notes, cluster_id=session.expected_cluster_id, wants=wants
+            )
+            return stops.with_consequences(warnings).allowing(*RollingOptions(self.blocking).allowed)
 
         return SimpleOperation(wants, plan)
 
-    def _cluster(self, session: Session) -> tuple[RollingFacts, Mapping[str, Topic]] | None:
-        """Read what the checks need. Returns None if that fails with `blocking`."""
+    def _cluster(self, session: Session) -> tuple[RollingFacts, Mapping[str, Topic]] | LogctlError:
+        """Return what the checks need, or the error that prevents the checks."""
         cluster = session.cluster
         try:
             if not has_listening_server(cluster):
-                raise Unreachable("no broker answers, so logctl cannot check what the stop would interrupt")
+                raise Unreachable("no broker accepts connections")
             return rolling_facts(cluster, session.deadline), look(cluster, session.deadline, ("topics",)).topics
         except Cancelled, UsageError:
             raise
         except LogctlError as error:
-            if self.blocking:
-                return None
-            error.hint = "; ".join(filter(None, (error.hint, "add --blocking to stop the nodes without the checks")))
-            raise
+            return error
         finally:
             session.deadline.renew()
 
@@ -107,7 +117,7 @@ def stop_unit(session: Session, arguments: StopUnitArguments, dry: bool) -> Outc
         run = service_run(nodes, host)
         verify_identity(nodes, host, run.partition("-")[0], cluster_id)
         session.deadline.renew()
-        if run and not arguments["blocking"]:
+        if run and not (arguments["blocking"] or OUTAGE in session.allowed):
             wait_until_safe(session.cluster, node_id, session.deadline, "is stopped")
         last_event(nodes.service([name], "stop", timeout_s=max(NODE_TIMEOUT_S, session.timeout_s)))
         if service_run(nodes, host):

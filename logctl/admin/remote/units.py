@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from typing import Final, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, Progressed, RunningAction, explained
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, SimpleOperation, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -111,13 +112,16 @@ def units_start(hosts: Sequence[RemoteHost], cluster_id: str | None) -> Operatio
             if state.get("decommissioned"):
                 raise decommissioned(host)
             if "unreachable" in state:
-                warnings.append(f"node {host.node_id} starts only if {host.name} answers: {state['unreachable']}")
+                message = f"node {host.node_id} starts only if {host.name} answers: {state['unreachable']}"
+                warnings.append(warning("machine-unreachable", message, machine=host.name))
             changes.append(Change(unit_of(host.name), {}, _RUNNING))
             sentences.append(f"start node {host.node_id} on {host.name} ({host.service})")
         arguments: StartUnitsArguments = {"nodes": [change.resource.name for change in changes]}
         steps = (Step(start_units.name, "; ".join(sentences), arguments, Risk.SAFE),) if changes else ()
         title = f"start {', '.join(host.name for host in hosts)}"
-        return Plan(title, tuple(changes), steps, tuple(notes), tuple(warnings), cluster_id, wants)
+        return Plan(
+            title, tuple(changes), steps, tuple(notes), cluster_id=cluster_id, wants=wants, consequences=tuple(warnings)
+        )
 
     return SimpleOperation(wants, plan)
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Progressed, RunningAction, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -109,10 +110,10 @@ def _plan(
     """`shown_url` has no parameters. `others`: sentences about findings that an upload cannot repair."""
     title = "repair remote segments"
     unread = "the content of segments that no broker has any more was not checked; --read-all reads them too"
-    warnings = () if request.read_all else (unread,)
+    warnings = () if request.read_all else (warning("segments-unread", unread),)
     if not faulty:
         note = f"no missing or damaged object in {counted(checked_count, 'remote segment')}"
-        return Plan(title, notes=(note,), warnings=warnings)
+        return Plan(title, notes=(note,), consequences=warnings)
     held = [one.segment for one in faulty if one.holders]
     left = [*(_line(one) for one in faulty if not one.holders), *others]
     arguments: UploadArguments = {
@@ -127,7 +128,10 @@ def _plan(
         title,
         (Change(_RESOURCE, None, {BY_STEP: True}),),
         (Step(_upload.name, sentence, arguments, about=(_RESOURCE,)),),
-        warnings=(*(f"cannot be repaired: {line}" for line in _shown(left)), *warnings),
+        consequences=(
+            *(warning("segments-unrepaired", f"cannot be repaired: {line}") for line in _shown(left)),
+            *warnings,
+        ),
         summary=tuple(_shown([_line(one) for one in faulty if one.holders])),
     )
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step, merge_plans
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.configs.closing_marker import marked
@@ -20,7 +21,7 @@ from logctl.admin.restoring.target import (
     restored_resource,
 )
 from logctl.admin.tier.histories import histories_text
-from logctl.admin.tier.restore_batches import RestoredBatches
+from logctl.admin.tier.restore_batches import SEGMENTS_DAMAGED, RestoredBatches
 from logctl.admin.tier.restore_run import CopyArguments, check_target, lacking_settings, refuse_faults, restore
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint
@@ -69,9 +70,9 @@ class RestoreRequest(NamedTuple):
         folder = self._folder(store)
         selections = self._select(session, store, folder)
         session.deadline.renew()
-        if not self.skip_damaged:
-            refuse_faults(selections)
         if not any(selection.ranges for selection in selections):
+            if not self.skip_damaged:
+                refuse_faults(selections)
             message = f"the folder {folder} in the remote store {store.url} has no complete segment to restore"
             raise OperationFailed(message, "check the remote store's URL and the topic id")
         self._refuse_settings(selections)
@@ -148,8 +149,11 @@ class RestoreRequest(NamedTuple):
     def _compare_start(self, session: Session, store: ObjectStore, selection: PartitionSelection, end: int) -> None:
         """A quick refusal for the preview. The action compares all records."""
         place = self.create.name, selection.number
-        source = RestoredBatches(store, selection, (lambda sentence: None) if self.skip_damaged else None)
+        damage: list[str] = []
+        source = RestoredBatches(store, selection, damage.append)
         first = next((batch for part in selection.ranges for batch in source.of(part)), None)
+        if damage and not self.skip_damaged:
+            return  # only the action knows whether damage may be skipped
         if first is None:
             raise other_records(place, "the store has no records for this partition, so the partition must be empty")
         target = TargetRecords(session.cluster, place, (0, end), session.deadline)
@@ -199,7 +203,8 @@ class RestoreTopic(NamedTuple):
             f"restore topic {request.topic}" + (f" as {name}" if name != request.topic else ""),
             (Change(resource, None, {BY_STEP: True}),),
             (Step(restore.name, sentence, arguments, about=about),),
-            warnings=(self.protection.sentence(name), *self._warnings()),
+            consequences=(warning("restore-protection", self.protection.sentence(name)), *self._warnings()),
+            allowed=frozenset([SEGMENTS_DAMAGED] if request.skip_damaged else []),
             wants=self.wants(),
             summary=tuple(map(_partition_line, used)),
         )
@@ -209,9 +214,9 @@ class RestoreTopic(NamedTuple):
         asked = self.request.create
         if asked.name in snapshot.topics:
             plan = asked._replace(if_not_exists=True).plan(snapshot)
-            if plan.warnings:
+            if differences := plan.document_warnings():
                 hint = "omit options that conflict with the existing topic, or restore to a new topic with --as NAME"
-                raise UsageError("; ".join(plan.warnings), hint)
+                raise UsageError("; ".join(differences), hint)
             return plan
         # A batch is not larger than its segment; the largest is known only when all bytes are read.
         largest = max(part.size_bytes for one in self.selections for part in one.ranges)
@@ -226,27 +231,34 @@ class RestoreTopic(NamedTuple):
         closed = step._replace(arguments={**step.arguments, "configs": marked(configs, "restore")})
         return plan._replace(steps=(closed,))
 
-    def _warnings(self) -> Iterator[str]:
-        yield (
+    def _warnings(self) -> Iterator[Consequence]:
+        yield warning(
+            "only-uploaded-records",
             "the restored topic will lack the records that were never uploaded, usually the newest, and may contain "
-            "records that had been deleted or had expired"
+            "records that had been deleted or had expired",
         )
         if any(one.extent[0] or one.aborted or one.gaps for one in self.selections):
-            yield "restored records get new offsets from 0, so committed offsets of the old topic do not apply"
+            message = "restored records get new offsets from 0, so committed offsets of the old topic do not apply"
+            yield warning("offsets-renumbered", message)
         if self.request.create.partitions is None and not self.found_records:
-            yield (
-                f"the highest partition in the remote store is {self.selections[-1].number}; if the topic had more "
-                "partitions, give their number with --partitions, so that each key maps to the same partition as before"
+            yield warning(
+                "partition-count-unknown",
+                f"the highest partition in the remote store is {self.selections[-1].number}",
+                "if the topic had more partitions, give their number with --partitions, so that each key maps to the "
+                "same partition as before",
             )
-        details = [line for one in self.selections for line in _partition_warnings(one)]
+        faults = [fault for one in self.selections for fault in one.faults]
+        details = [warning(SEGMENTS_DAMAGED, f"cannot be restored: {fault}") for fault in faults]
+        details[:1] = [first._replace(advice="repair the objects in the remote store") for first in details[:1]]
+        details += [warning("segments-left-out", line) for one in self.selections for line in _left_out(one)]
         yield from details[:_WARNINGS_SHOWN]
         if len(details) > _WARNINGS_SHOWN:
             more = counted(len(details) - _WARNINGS_SHOWN, "more warning")
-            yield f"not shown: {more} about segments or transactions"
+            yield warning("segments-left-out", f"not shown: {more} about segments or transactions")
 
 
-def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
-    yield from (f"skipped: {fault}" for fault in selection.faults)
+def _left_out(selection: PartitionSelection) -> Iterator[str]:
+    """Yield a sentence for each part of the store that is not restored although no record of the log is damaged."""
     if undecided := selection.undecided:
         yield (
             f"partition {selection.number}: the records of {counted(len(undecided), 'transaction')} "

@@ -15,6 +15,8 @@ from logctl.tier.store import ObjectDamaged, ObjectStore
 from logctl.wire import records
 from logctl.wire.errors import WireError
 
+SEGMENTS_DAMAGED: Final = "segments-damaged"
+"""The kind that --skip-damaged allows."""
 SKIP_HINT: Final = "repair the objects in the remote store, or add --skip-damaged to restore the other records"
 _READ_AHEAD_THREADS: Final = 3
 

@@ -19,7 +19,7 @@ from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.read_back import SettingsWatch, check_offsets
 from logctl.admin.restoring.target import TargetRecords, awaited_topic, end_offsets, other_records, restored_resource
 from logctl.admin.restoring.writer import PartitionAppender, new_producer
-from logctl.admin.tier.restore_batches import SKIP_HINT, RestoredBatches
+from logctl.admin.tier.restore_batches import SEGMENTS_DAMAGED, SKIP_HINT, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition
 from logctl.admin.tier.store_access import open_named_store
@@ -295,6 +295,8 @@ def _behind(batches: Iterator[PlainBatch], count: int) -> Iterator[PlainBatch]:
 
 @action("restore.copy", explains_errors=True)
 def restore(session: Session, arguments: CopyArguments, dry: bool) -> Outcomes | RunningAction:
+    if SEGMENTS_DAMAGED in session.allowed:
+        arguments = {**arguments, "skip_damaged": True}
     run = _RestoreRun(session.cluster, arguments, session.deadline)
     return {} if dry else run.events()
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import entries_of, is_true
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings, config_arguments
@@ -125,8 +126,9 @@ class EnableTier(NamedTuple):
         undo = step.undo._replace(action=configure.name) if settings.is_tiered else self._stop(settings)
         plan = settings.tier_plan(title, edits, step._replace(undo=undo))
         problems = (snapshot.states.get(STORES) or {}).get("problems", ())
-        warnings = tuple(dict.fromkeys([*plain.warnings, *self._warnings(after), *problems[:_BROKERS_SHOWN]]))
-        return plan._replace(summary=(self._summary(after),), warnings=warnings)
+        failing = (warning("tier-failing", text) for text in problems[:_BROKERS_SHOWN])
+        plan = plan.with_consequences((*plain.consequences, *self._warnings(after), *failing))
+        return plan.allowing(*plain.allowed)._replace(summary=(self._summary(after),))
 
     def _refuse_unfit(self, settings: _TopicSettings, snapshot: Snapshot) -> None:
         if self.topic in snapshot.topics and snapshot.topics[self.topic].internal and self.topic not in TEAM_TOPICS:
@@ -173,12 +175,15 @@ class EnableTier(NamedTuple):
             f"{'no record is deleted' if total == 'unlimited' else deleted}"
         )
 
-    def _warnings(self, after: Edits) -> Iterator[str]:
+    def _warnings(self, after: Edits) -> Iterator[Consequence]:
         tier = topic_tier(self.topic, after)
         if (tier.local_retention_ms, tier.local_retention_bytes) == (tier.retention_ms, tier.retention_bytes):
-            yield (
+            yield warning(
+                "tier-frees-nothing",
                 f"the local retention of topic {self.topic} equals its total retention, "
-                "so uploads to remote storage free no disk space; give --local-retention or --local-size"
+                "so uploads to remote storage free no disk space",
+                "give --local-retention or --local-size",
+                topic=self.topic,
             )
 
 

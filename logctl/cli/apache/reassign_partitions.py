@@ -262,6 +262,7 @@ def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | 
     listed = tuple(target._replace(origin=()) for target in targets)
     moves = handed_over(MovePartitions({}, listed=listed, pace=pace))
     made = plan_change(session, moves, Origin("logctl reassign execute"))
+    made.allow_all()
     refused = made.start(Confirmation(yes=True)) if made.plan.steps else {}
     reasons = {one.place: sentence(refused.pop(held(one.place))) for one in targets if held(one.place) in refused}
     for error in refused.values():
