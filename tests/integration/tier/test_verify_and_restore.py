@@ -290,7 +290,7 @@ def test_restore_goes_on_after_damage_only_with_the_flag(logctl: TierCommands, a
     made.path(segments[1]).unlink()
     flip_byte(made.path(segments[2]), -3)
     line = f"tier restore damaged --tier {made.root}"
-    assert "offsets 2 to 3" in logctl.text(line, code=1)
+    assert "offsets 2 to 3" in logctl.text(line, code=5)
     output = logctl.text(f"{line} --skip-damaged")
     assert [part for part in ("offsets 2 to 3", "skipped offsets 5 to 5") if part not in output] == []
     incomplete = "the topic is incomplete (missing or damaged remote segments)"
@@ -303,8 +303,8 @@ def test_restore_stops_at_lost_manifests_of_the_first_and_last_segment(logctl: T
     for segment in [made.put_range(start, start + 2) for start in (0, 2, 4)][::2]:
         made.path(segment, MANIFEST).unlink()
     line = f"tier restore ends --tier {made.root}"
-    assert "has no manifest" in logctl.text(line, code=1)
-    output = logctl.text(f"{line} --skip-damaged")
+    assert "has no manifest" in logctl.text(line, code=5)
+    output = logctl.text(f"{line} --allow segments-damaged")
     incomplete = "the topic is incomplete (missing or damaged remote segments)"
     assert f"{incomplete}: the restore skipped 2 offsets and an unknown number at the end of 1 partition" in output
 

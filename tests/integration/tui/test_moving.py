@@ -107,7 +107,7 @@ def test_a_topic_is_moved_from_its_row_and_keeps_its_replication_factor(nodes):
         refused = run_command(*words, "-y", "-b", nodes[1].address)
         assert (refused.code, "write zebra:1" in refused.err) == (1, True), words
     done = run_command("reassign", "move", "zebra:0", "--to", "1", "-y", "-b", nodes[1].address)
-    assert "replication factor 2 -> 1" in done.err
+    assert (done.code, "replication factor 2 -> 1" in done.err) == (5, True)
     run(nodes, "topic", "delete", "zebra", "-y")
 
 

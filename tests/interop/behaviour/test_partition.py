@@ -121,7 +121,7 @@ def test_an_election_and_a_move_name_a_receiver_that_keeps_fewer_records(logctl:
     leader, receiver = str(partition()["leader"]), partition()["replicas"][0]
     changes = (
         ("partition", "elect", "--preferred", led_by_another),
-        ("reassign", "move", led_by_another, "--to", f"{receiver},{leader}"),
+        ("reassign", "move", led_by_another, "--to", f"{receiver},{leader}", "--allow", "fewer-replicas"),
     )
     assert [warned_brokers(*words) for words in changes] == [[], []]
     logctl("config", "set", "--broker", leader, "log.retention.ms=90d", "-y")
@@ -182,8 +182,8 @@ def test_a_topic_moves_to_other_brokers_with_its_replication_factor(logctl: Logc
     rows = logctl("partition", "list", topic, "-o", "json").json["partitions"]
     assert sorted(row["replicas"] for row in rows) == [[2, 3], [3, 2]]
     lowering = "reassign", "move", f"{topic}-0", "--to", "3", *pace, "--allow", "min-isr"
-    factor, *_ = logctl(*lowering, "--dry-run", "-o", "json").json["consequences"]
-    assert (factor["severity"], factor["fields"]["before"], factor["fields"]["after"]) == ("warning", 2, 1)
+    factor, *_ = logctl(*lowering, "--dry-run", "-o", "json", code=5).json["consequences"]
+    assert (factor["kind"], factor["fields"]["before"], factor["fields"]["after"]) == ("fewer-replicas", 2, 1)
 
 
 @only("ours3", "apache3")

@@ -63,7 +63,7 @@ def test_a_throttle_that_nobody_removed_is_found_and_the_commands_remove_it(
 def test_unequal_partitions_are_drift_and_a_health_finding(logctl, fresh, cluster, reference, tmp_path) -> None:
     name, state = fresh("stock"), tmp_path / "state.yaml"
     logctl("topic", "create", name, "--replica-assignment", "1:2,2:3")
-    logctl("reassign", "move", f"{name}:1", "--to", "2", *BESIDE_OTHER_TESTS, "--allow", "min-isr", "-y")
+    logctl("reassign", "move", f"{name}:1", "--to", "2", *BESIDE_OTHER_TESTS, "--allow", "min-isr,fewer-replicas", "-y")
     assert logctl("topic", "list", name, "-o", "json").json["topics"][0]["replication_factor"] == 1
     state.write_text(f"owner: shop\nscope: {{topics: [{name}]}}\ntopics: [{{name: {name}, replication_factor: 2}}]\n")
     assert f"{name}:1" in logctl("state", "plan", str(state), *BESIDE_OTHER_TESTS, "--exit-code", code=3).out

@@ -22,7 +22,7 @@ _SETUP = (
     "acl grant --principal User:alice --operation describe --topic orders",
     "quota set --user alice consumer_byte_rate=5MiB",
     "user create alice --password env:PASSWORD",
-    "reassign move __consumer_offsets:0 --to 1,2 --throttle none",
+    "reassign move __consumer_offsets:0 --to 1,2 --throttle none --allow fewer-replicas",
     "partition elect --all --preferred",
 )
 _EMPTY_STATE = 'owner: shop\nscope: {topics: ["*"], acls: ["*"], quotas: ["*"], users: ["*"]}'

@@ -129,7 +129,8 @@ class CaseBuilder:
         minimum = {"min.insync.replicas": self._random.choice((1, 2, 2, 3))}
         self._create_topic({}, range(1, after + 1))
         brokers = ",".join(map(str, range(1, before + 1)))
-        opposite_id = self._site.apply(f"reassign move {self._topic}:0 --to {brokers} --throttle none", self._home)
+        opposite = f"reassign move {self._topic}:0 --to {brokers} --throttle none --allow fewer-replicas"
+        opposite_id = self._site.apply(opposite, self._home)
         return Case(
             Request("topic alter", {"topic": self._topic, "replication_factor": after}),
             f"from {before} replicas, with {minimum}",

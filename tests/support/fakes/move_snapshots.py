@@ -1,5 +1,6 @@
 """Snapshots of four brokers, and throttle claims, for plans of reassignments."""
 
+from logctl.admin.changes.guard import GuardInputs, decide
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.moves.facts import DISKS
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED
@@ -7,6 +8,7 @@ from logctl.admin.moves.owned_throttles import ThrottleClaim
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.step_check import check_cancellations, check_moves
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS
+from logctl.admin.runner import refuse
 from logctl.client.admin.configs import Entity
 from logctl.client.connection.link import Address
 from logctl.client.routing import ClusterBroker
@@ -34,6 +36,16 @@ def claim(plan_id="", partition=0, brokers="12", **fields):
     return ThrottleClaim(900, {"a": [partition]}, rates, lists, plan_id=plan_id)._replace(**fields)
 
 
+def decided(plan):
+    """Return the plan. Raises HarmRefused if -y alone would not carry it out."""
+    refuse(decide(plan, GuardInputs(yes=True)))
+    return plan
+
+
+def warned_kinds(plan):
+    return [entry.kind for entry in plan.consequences if entry.severity]
+
+
 def gated(plan, seen):
-    """Return the plan after its gates on the cluster `seen`."""
-    return check_cancellations(check_moves(plan, None, lambda _: seen), None, lambda _: seen)
+    """Return the plan after its gates on the cluster `seen`. Raises HarmRefused for a gate that is not allowed."""
+    return decided(check_cancellations(check_moves(plan, None, lambda _: seen), None, lambda _: seen))

@@ -59,8 +59,8 @@ def test_node_start_asks_before_a_start_without_the_volume(folder, mounts, monke
     node = LocalNode(1, "shop", str(folder / "node-1"), start.EMPTIED)
     snapshot = Mock(states={start._resource(1, node.log_dir): {"state": "down"}})
     plan = start._plan([node], (), Mock(), snapshot)
-    [step] = plan.steps
-    assert (step.risk, len(plan.warnings)) == ((Risk.SAFE, 0) if is_mounted else (Risk.DISRUPTIVE, 1))
+    [step], refusing = plan.steps, [entry.kind for entry in plan.consequences if entry.refuses]
+    assert (step.risk, refusing) == ((Risk.SAFE, []) if is_mounted else (Risk.DISRUPTIVE, ["volume-unmounted"]))
 
     started = []
     monkeypatch.setattr(start, "_planned_node", lambda *_: node)

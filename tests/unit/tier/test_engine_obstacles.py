@@ -83,14 +83,14 @@ def test_the_older_apache_kafka_is_chosen_only_where_it_can_use_the_store() -> N
 def test_another_machine_needs_its_own_copy_of_the_plugin() -> None:
     tiering = ClusterTiering(30, tuple("abcdefg"))
     with pytest.raises(Declined, match=r"a, b, c, d, e and 2 more .* does not install on the inventory's machines"):
-        tiering.warnings(FOLDER, "4.3.1", is_local=False)
-    assert tiering.warnings(FOLDER | JARS, "4.3.1", is_local=False) == ()
+        tiering.consequences(FOLDER, "4.3.1", is_local=False)
+    assert tiering.consequences(FOLDER | JARS, "4.3.1", is_local=False) == ()
 
 
 def test_apache_kafka_is_refused_while_it_would_delete_the_metadata_of_remote_segments(monkeypatch) -> None:
     with pytest.raises(Declined, match=r"retention\.ms=5000"):
-        ClusterTiering(30, ("a",), {"retention.ms": "5000"}).warnings(FOLDER, "4.3.1", is_local=True)
-    assert ClusterTiering(30, ("a",), {"retention.ms": "5000"}).warnings(FOLDER, None, is_local=True) == ()
+        ClusterTiering(30, ("a",), {"retention.ms": "5000"}).consequences(FOLDER, "4.3.1", is_local=True)
+    assert ClusterTiering(30, ("a",), {"retention.ms": "5000"}).consequences(FOLDER, None, is_local=True) == ()
 
     cluster = Cluster(has_remote_storage=True)
     cluster.create(new_topic("a", configs={"remote.storage.enable": "true"}))

@@ -24,7 +24,7 @@ def judge(bootstrap, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     setup = Operator(tmp_path / "setup", bootstrap)
     with closing(StateReader(bootstrap)) as reader:
-        for line in ("audit share", LEAVE_NODE_3):
+        for line in ("audit share", f"{LEAVE_NODE_3} --allow fewer-replicas"):
             result = setup.run(f"{line} -y")
             assert result.code == 0, result.err
             reader.await_brokers()

@@ -125,7 +125,7 @@ def test_a_rolling_restart_that_interrupts_writes_needs_the_parameter_blocking(t
     three("topic", "create", "strict", "--replication-factor", "3", "--config", "min.insync.replicas=3")
     restart = ("rolling-restart", "-p", f"data={three.data}")
     try:
-        assert "-p blocking=true" in three("playbook", "run", *restart, "-y", code=1).err
+        assert "--allow outage" in three("playbook", "run", *restart, "-y", code=5).err
         planned = three("playbook", "plan", *restart, "-p", "blocking=true")
         assert "while node 1 restarts" in planned.out + planned.err
     finally:
@@ -193,7 +193,7 @@ def test_a_rolling_restart_stops_at_a_node_that_stays_down_and_checks_again_on_r
     plan_id = next(plan.plan_id for plan in journalled(machines) if plan.plan().title.startswith("restart"))
     refused = machines("audit", "resume", plan_id, *here, "--timeout", "10s", code=4)
     assert "1 partition of topic pairs will refuse writes with acks=all" in refused.err
-    assert "add --blocking" in refused.err
+    assert "add --allow outage" in refused.err
     assert (None in pids(machines.data), len(set(before) & set(pids(machines.data)))) == (False, 2)
 
     machines("topic", "delete", "pairs", "-y")

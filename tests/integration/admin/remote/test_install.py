@@ -151,7 +151,7 @@ def test_an_installed_node_keeps_its_settings_and_takes_only_a_new_build(
     pid = tmp_path / "systemd" / "pid"
     first_pid, upgrade = pid.read_text(), (*install, "--executable", str(newer))
     done = run_command(*upgrade)
-    assert (done.code, "needs -y" in done.err, files_of(machine)) == (0, True, before), done.err
+    assert (done.code, "needs -y" in done.err, files_of(machine)) == (5, True, before), done.err
     done = run_command(*upgrade, "--unset", "log.retention.hours", "-y")
     assert (done.code, files_of(machine)["logctl"]) == (0, newer.read_bytes()), done.err
     assert pid.read_text() != first_pid
@@ -161,7 +161,7 @@ def test_an_installed_node_keeps_its_settings_and_takes_only_a_new_build(
 
     assert run_command("topic", "create", "served").code == 0
     done = run_command(*install, "--executable", str(executable(tmp_path / "newest", "newest.py")), "-y")
-    assert (done.code, "keep their executable" in done.err, files_of(machine)) == (0, True, before), done.err
+    assert (done.code, "--allow not-upgraded" in done.err, files_of(machine)) == (5, True, before), done.err
 
     done = run_command(*upgrade)  # the node has left that build
     assert (done.code, digest_of(newer.read_bytes()) in done.err, "node upgrade" in done.err) == (0, True, True)

@@ -61,7 +61,7 @@ def test_machines_are_stopped_with_the_checks_of_a_restart(site: SshSite) -> Non
     site.add(2, roles=["broker"])
     installed(site, "k1", "k2")
     ends(0, "topic", "create", "orders", "--replication-factor", "2")
-    assert "--blocking" in ends(5, "node", "stop", "k1", "k2", "-y").err
+    assert "--allow outage" in ends(5, "node", "stop", "k1", "k2", "-y").err
     ends(0, "node", "stop", "2", "--dry-run")
     assert len(site.pids()) == 2
     ends(0, "node", "stop", "k2", "-C", "prod", "-y")

@@ -50,11 +50,16 @@ def replace_disk(site: SshSite) -> None:
         3,
         [(str(data), "missing")],
     )
-    wait_until(lambda: site.install("k2", "--dry-run").code == 0, "the quorum to miss the node", 60)
+    wait_until(
+        lambda: site.install("k2", "--dry-run", "--allow", "records-formatted").code == 0,
+        "the quorum to miss the node",
+        60,
+    )
     shown = site.install("k2", "--dry-run")
     assert (f"and format {data}" in shown.out, "destructive, " in shown.out) == (True, True)
     assert "1 partition had no other in-sync replica: single:0." in shown.out + shown.err
-    assert (site.install("k2").code, data.exists()) == (5, False)
+    assert (shown.code, "--allow records-formatted" in shown.err) == (5, True)
+    assert (site.install("k2", "-y").code, data.exists()) == (5, False)
 
     assert run_command("topic", "delete", "single", "-y").code == 0
     wait_until(lambda: "    disruptive, " in site.install("k2", "--dry-run").out, "the deletion", 60)

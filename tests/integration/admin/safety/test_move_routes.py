@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 
 import pytest
 from support.change_laws.cluster import three_nodes
@@ -14,7 +13,7 @@ from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.runner import Confirmation, plan_change
 
 pytestmark = pytest.mark.smoke
-SHRINK = "reassign move t:0 --to 1 --throttle none"
+SHRINK = "reassign move t:0 --to 1 --throttle none --allow fewer-replicas"
 STRICTER = "config set --topic t min.insync.replicas=2 -y"
 
 
@@ -43,8 +42,12 @@ def run(cluster, tmp_path, monkeypatch):
     return run
 
 
-def follow_hint(run, refusal):
-    run(re.search(r"`logctl (.*?)`", " ".join(refusal.err.split()))[1] + " -y")
+def test_a_move_to_fewer_brokers_is_refused_but_its_rollback_and_undo_are_not(run):
+    assert "--allow fewer-replicas" in run("reassign move t:0 --to 1 --throttle none -y", 5).err
+    run("config set --topic t min.insync.replicas=1 -y")
+    for way_back in "reassign rollback last", "audit undo last":
+        run("reassign move t:0 --to 1,2,3 --throttle none -y")
+        run(f"{way_back} -y")
 
 
 def test_an_undo_has_the_gates_of_a_rollback_whatever_the_move_allowed(run):
@@ -52,7 +55,8 @@ def test_an_undo_has_the_gates_of_a_rollback_whatever_the_move_allowed(run):
     plan_id = run("reassign list -o csv").out.splitlines()[-1].split(",")[0]
     run("config set --topic t min.insync.replicas=3 -y")
     run(f"reassign rollback {plan_id} -y", 5)
-    follow_hint(run, run(f"audit undo {plan_id} -y", 5))
+    assert "add --allow min-isr" in " ".join(run(f"audit undo {plan_id} -y", 5).err.split())
+    run(f"audit undo {plan_id} --allow min-isr -y")
 
 
 @pytest.mark.parametrize(("flag", "code"), [("", 5), ("--allow min-isr", 0)])
@@ -96,10 +100,14 @@ def test_a_playbook_counts_on_the_minimum_that_an_earlier_step_sets(run, tmp_pat
     run(f"config set --topic t min.insync.replicas={3 - minimum} -y")
     steps = [
         {"change": "config set", "with": {"topic": "t", "settings": {"min.insync.replicas": minimum}}},
-        {"change": "reassign move", "with": {"partitions": ["t:0"], "to": "1", "throttle": "none"}},
+        {
+            "change": "reassign move",
+            "with": {"partitions": ["t:0"], "to": "1", "throttle": "none"},
+            "allow": ["fewer-replicas"],
+        },
     ]
     (tmp_path / "shrink.yaml").write_text(json.dumps({"name": "shrink", "description": "Shrink.", "steps": steps}))
-    assert ("fewer replicas" in run("playbook run shrink.yaml -y", code).err) == bool(code)
+    assert ("--allow min-isr" in run("playbook run shrink.yaml -y", code).err) == bool(code)
 
 
 def test_health_names_an_interrupted_reassignment_until_it_is_resumed(run):

@@ -206,7 +206,7 @@ def test_a_change_goes_on_while_the_journal_is_offline_and_its_entries_arrive_la
     places = f"{JOURNAL_TOPIC}:0", f"{STATE_TOPIC}:0", f"{STATE_TOPIC}:1"
     for topic in (JOURNAL_TOPIC, STATE_TOPIC):
         ann("config", "set", "--topic", topic, "min.insync.replicas=1", "-y")
-    ann("reassign", "move", *places, "--to", "3", "--throttle", "none", "-y")
+    ann("reassign", "move", *places, "--to", "3", "--throttle", "none", "--allow", "fewer-replicas", "-y")
 
     def is_offline():
         return JOURNAL_TOPIC in bob("partition", "list", "--offline", code=None).out

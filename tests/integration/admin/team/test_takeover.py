@@ -93,7 +93,8 @@ def test_examples_are_taken_over_and_their_mutations_crash_no_reader(bootstrap, 
     with closing(StateReader(bootstrap)) as reader:
         reset(reader, ann)
         run(ann, "audit share -y")
-        run(ann, "reassign move _logctl_journal _logctl_state --to 1,2 --throttle none -y")  # so that node 3 can drain
+        # So that node 3 can drain:
+        run(ann, "reassign move _logctl_journal _logctl_state --to 1,2 --throttle none --allow fewer-replicas -y")
         for line in EXAMPLES:
             before, plan = reader.read(), run(ann, f"{line} --dry-run -o json").json
             actions = tuple(dict.fromkeys(step["action"] for step in plan["steps"]))

@@ -38,10 +38,10 @@ def test_a_throttle_left_by_cancelled_moves_is_cleared_and_not_resumed():
 def test_a_cancellation_names_the_throttle_that_the_running_plan_cannot_remove():
     claim = OpenClaim(ThrottleClaim(1, {"a": [0]}, {}, {}, plan_id="p"), True, True, ("3",))
     plan = CancelMoves()._restoration(Snapshot(states={CLAIMS: {"claims": [claim]}}), [Mock(place=("a", 0))])
-    [warning] = plan.warnings
+    [warning] = plan.consequences
     assert not plan.steps
-    assert warning.startswith("broker 3 ")
-    assert CLEAR in warning
+    assert warning.message.startswith("broker 3 ")
+    assert CLEAR in warning.advice
 
 
 @pytest.mark.parametrize(("order", "moving", "count"), [(1, [], 1), (-1, [], 0), (1, [("a", 0)], 0)])
@@ -52,7 +52,7 @@ def test_a_resume_warns_of_moves_that_were_cancelled_later_and_still_rest(monkey
     monkeypatch.setattr(journalled, "cluster_plans", Mock(return_value=records[::order]))
     monkeypatch.setattr(journalled, "under_way", Mock(return_value=moving))
     warnings = journalled.restart_warnings(records[0], due, Mock(), Mock())
-    assert ["a:0 was cancelled" in warning for warning in warnings] == [True] * count
+    assert [warning.fields["partitions"] for warning in warnings] == [["a:0"]] * count
 
 
 def test_clear_finds_the_throttle_of_a_restarted_broker_after_a_failed_removal(monkeypatch):
@@ -90,4 +90,4 @@ def test_a_cancellation_warns_of_the_cordon_of_the_broker_that_was_being_drained
     log_dirs = [Mock(broker=broker, failure=None, cordoned=broker == cordoned) for broker in (1, 2, 3)]
     seen = snapshot((1, 3, 2), moving=["a:0"], log_dirs=log_dirs)
     plan = gated(CancelMoves().plan(seen), seen)
-    assert ["of broker 2" in warning for warning in plan.warnings if "cordon" in warning] == [True] * count
+    assert [entry.fields["brokers"] for entry in plan.consequences if entry.kind == "cordon-stays"] == [[2]] * count

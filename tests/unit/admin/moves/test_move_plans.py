@@ -173,12 +173,13 @@ def test_a_gate_refuses_with_its_override(gate, seen, goal, sentence):
     assert refusal.value.hint.endswith(f"add --allow {gate}")
     allowed = execute(seen, **goal, allow=[gate])
     assert allowed.steps
-    assert allowed.warnings == (() if sentence == "min.insync.replicas" else (refusal.value.message,))  # a consequence
+    assert refusal.value.kinds == [gate]
+    assert allowed.consequences == refusal.value.harms
 
 
 def test_replacing_a_dead_broker_needs_no_override():
     plan = execute(with_topic_b(1, 9, isr=(1,)), replace=["9=3"], throttle="none")
-    assert (plan.steps[0].arguments["partitions"], plan.warnings) == ([["b", 0, [1, 3]]], ())
+    assert (plan.steps[0].arguments["partitions"], plan.consequences) == ([["b", 0, [1, 3]]], ())
 
 
 def with_racks(seen, fenced_racks):
@@ -194,18 +195,18 @@ def test_the_rack_of_a_dead_broker_counts(fenced_racks, sentence):
     seen = with_racks(with_topic_b(1, 9, isr=(1,)), fenced_racks)
     with pytest.raises(Declined, match=sentence):
         execute(seen, replace=["9=3"], throttle="none")
-    assert execute(seen, replace=["9=2"], throttle="none").warnings == ()
+    assert execute(seen, replace=["9=2"], throttle="none").consequences == ()
 
 
 def test_a_dead_broker_is_replaced_within_its_rack():
     seen = with_racks(with_topic_b(1, 9, isr=(1,)), {9: "a"})
-    assert execute(seen, replace=["9=3"], throttle="none").warnings == ()
+    assert execute(seen, replace=["9=3"], throttle="none").consequences == ()
 
 
 def test_a_cancellation_warns_of_the_order_of_replicas():
-    [warning] = CancelMoves().plan(snapshot(MOVING)).warnings
-    assert "can change the preferred leader of a:1" in warning
-    assert CancelMoves().plan(snapshot({"a:1": {"adding": [3], "removing": []}})).warnings == ()
+    [warning] = CancelMoves().plan(snapshot(MOVING)).consequences
+    assert (warning.kind, warning.fields) == ("replica-order", {"partitions": ["a:1"]})
+    assert CancelMoves().plan(snapshot({"a:1": {"adding": [3], "removing": []}})).consequences == ()
 
 
 def test_an_automatic_throttle_begins_above_what_is_written():
@@ -243,7 +244,7 @@ def test_directories_on_one_volume_have_its_room_once():
         ({"drain": ["7"]}, "broker 7 is not running and holds no replica"),
         (DRAIN | {"exclude": ["2"]}, "broker 2 is named twice"),
         (DRAIN | {"pin": ["aa"]}, "topic aa does not exist"),
-        (DRAIN | {"allow": ["all"]}, "unknown safety check"),
+        (DRAIN | {"allow": ["all"]}, "no kind of harm"),
         (DRAIN | {"throttle": "fast"}, "fast: not a valid rate"),
         (DRAIN | {"file": "moves.json"}, "cannot be combined with options that compute"),
     ],
@@ -305,13 +306,16 @@ def test_only_the_default_throttle_is_dropped_where_it_is_not_permitted(command,
     seen = with_state(THROTTLE_ACCESS, **denied)
     plan = planned(command, seen, **arguments)
     assert [(step.action, "throttle" in step.arguments) for step in plan.steps] == [("replicas.move", False)]
-    assert f"without a throttle, because this user may not change the settings of {subject};" in plan.warnings[0]
+    assert (
+        f"without a throttle, because this user may not change the settings of {subject};"
+        in plan.consequences[0].sentence
+    )
     assert planned(command, seen, **arguments, throttle="auto").steps[0].action == "throttles.set"
 
 
 def test_a_denied_topic_that_does_not_move_leaves_the_default_throttle():
     plan = planned("node drain", with_state(THROTTLE_ACCESS, topics={"z"}), node=2)
-    [only_warning] = plan.warnings
+    [only_warning] = plan.document_warnings()
     assert (plan.steps[0].action, only_warning.endswith("--cordon")) == ("throttles.set", True)
 
 
@@ -343,7 +347,9 @@ def test_topic_alter_refuses_fewer_replicas_than_min_isr_and_options_without_eff
 def test_a_throttle_from_another_journal_is_named_as_staying(command, arguments):
     seen = snapshot(MOVING)
     seen.states[UNCLAIMED]["settings"][Entity("broker", "3")] = dict.fromkeys(RATES, "512000")
-    assert any("throttle on broker 3 stays" in warning for warning in planned(command, seen, **arguments).warnings)
+    assert any(
+        "throttle on broker 3 stays" in warning for warning in planned(command, seen, **arguments).document_warnings()
+    )
 
 
 def test_one_plan_takes_bytes_and_write_rates():

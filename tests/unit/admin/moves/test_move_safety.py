@@ -33,7 +33,7 @@ def moving(isr):
 )
 def test_a_cancellation_needs_every_original_replica_running_and_in_sync(isr, running, closed):
     partition = HeldPartition(PLACE, moving(isr), (1, 2), (1, 3))
-    assert [gate.gate for gate in gates.cancel_gates([partition], running)] == closed
+    assert [gate.kind for gate in gates.cancel_gates([partition], running)] == closed
 
 
 @pytest.mark.parametrize(

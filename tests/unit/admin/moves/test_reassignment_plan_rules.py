@@ -6,8 +6,10 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.assessed import assessed
 from support.fakes.fixed_results import fix_results, offline_session
-from support.fakes.move_snapshots import A0, A1, B0, claim, gated, snapshot
+from support.fakes.move_snapshots import A0, A1, B0, claim, decided, gated, snapshot, warned_kinds
 
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.guard import HarmRefused
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.topic_transition import TopicState, TopicTransition
 from logctl.admin.journal.history import DONE, FAILED, INTERRUPTED, UNKNOWN
@@ -31,7 +33,8 @@ from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
 from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.moves.reassignment_files import read_reassignment, read_targets, write_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.moves.schedule import resources_for, schedule
+from logctl.admin.moves.schedule import resources_for, schedule, with_wave_arguments
+from logctl.admin.moves.step_check import with_gates
 from logctl.admin.moves.throttle_changes import RemoveLeftovers
 from logctl.admin.topics.disk_room import FULL_SHARE
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
@@ -79,13 +82,15 @@ def moving_step(*replicas):
     ],
 )
 def test_a_move_closes_exactly_the_gates_of_its_dangers(seen, replicas, origin, closed):
-    assert [gate.gate for gate in scheduled(seen, replicas, origin).closed] == closed
+    assert [gate.kind for gate in scheduled(seen, replicas, origin).closed] == closed
 
 
 @pytest.mark.parametrize("gate", GATES)
 def test_allowing_the_other_gates_does_not_open_a_gate(gate):
-    with pytest.raises(Declined, match=f"^{gate}$"):
-        gates.pass_gates([gates.ClosedGate(name, name) for name in GATES], {*GATES} - {gate})
+    plan = scheduled(snapshot(), limits=STRICT).plan("")
+    with pytest.raises(HarmRefused) as refused:
+        decided(with_gates(plan, [warning(name, name) for name in GATES], {*GATES} - {gate}))
+    assert refused.value.kinds == [gate]
 
 
 def test_a_single_broker_without_a_rack_closes_the_gate():
@@ -119,8 +124,9 @@ def test_no_override_permits_an_impossible_or_outdated_move(seen, origin, error)
 
 
 def test_a_dropped_or_tiny_throttle_is_a_warning():
-    assert scheduled(snapshot(throttle_obstacle="hosted"), limits=MoveLimits(1 << 30, adapts=True)).plan("").warnings
-    assert scheduled(snapshot(), limits=MoveLimits(50)).plan("").warnings
+    dropped = scheduled(snapshot(throttle_obstacle="hosted"), limits=MoveLimits(1 << 30, adapts=True))
+    assert warned_kinds(dropped.plan("")) == ["unthrottled"]
+    assert warned_kinds(scheduled(snapshot(), limits=MoveLimits(50)).plan("")) == ["small-throttle"]
 
 
 def test_a_move_and_its_undo_are_disruptive_throttled_and_check_the_room():
@@ -253,7 +259,7 @@ def test_a_log_directory_must_be_open_and_have_room_for_all_replicas():
         seen = snapshot(
             log_dirs=[disk(sizes=[200, 200]), disk(path="/y", **target), disk(2, 900, "/y")], sizes={A0: 200, A1: 200}
         )
-        return assessed(MoveBetweenLogDirs(1, {"a": None}, "/y", 900, ()).plan(seen)).steps
+        return decided(assessed(MoveBetweenLogDirs(1, {"a": None}, "/y", 900, ()).plan(seen))).steps
 
     _, move, _ = steps()
     assert move.risk is move.undo.risk is Risk.DISRUPTIVE
@@ -315,7 +321,12 @@ def test_a_rollback_needs_every_origin_and_expects_the_replicas_that_the_move_le
     targets, record = [TargetReplicas(at, (1, 3), (2, 1)) for at in (A0, B0)], Mock(is_foreign=False)
     calls = fix_results(monkeypatch, reassign, find_reassignment=("plan", targets, record), deleted_partitions={B0})
     back = reassign.RollBack("last", STRICT).resolve(offline_session())
-    assert (back.listed, back.limits) == ((TargetReplicas(A0, (2, 1), (1, 3)),), STRICT)
+    [wave] = (
+        step.arguments for step in back.plan(snapshot((1, 3), isr=(1, 3))).steps if step.action == "replicas.move"
+    )
+    assert (wave["partitions"], wave["allowed"], wave["factor_topics"]) == ([["a", 0, [2, 1]]], [], ["a"])
+    with pytest.raises(StalePlan):
+        back.plan(snapshot((1, 4), isr=(1, 4)))
     assert (record.refuse_unsettled.called, calls.find_reassignment.call_args.kwargs) == (True, {"for_rollback": True})
     targets.append(TargetReplicas(A1, (1, 3)))
     with pytest.raises(UsageError, match="original replicas"):
@@ -376,8 +387,25 @@ def test_a_reordering_among_the_moves_hides_no_consequence(monkeypatch, sizes, c
         ""
     )
     found = {entry.kind: entry for entry in consequences.moved_replica_consequences(plan, None)}
-    assert {found[kind].severity.name for kind in ("writes-blocked", "replication-factor")} == {"WARNING"}
+    assert {found[kind].severity.name for kind in ("writes-blocked", "fewer-replicas")} == {"WARNING"}
     assert (found["replicas-copied"].fields["copied_bytes"], found["fullest-disk"].fields["disk"]) == (
         copied,
         "broker 3",
     )
+
+
+@pytest.mark.parametrize(
+    ("arguments", "allowed", "is_refused"),
+    [
+        ({}, (), True),
+        ({}, ("fewer-replicas",), False),
+        ({"factor_topics": ["a"]}, (), False),
+        ({"undoes": "id"}, (), False),
+    ],
+)
+def test_a_move_lowers_a_replication_factor_only_on_request(monkeypatch, arguments, allowed, is_refused):
+    fix_results(monkeypatch, consequences, observe=(seen := snapshot()))
+    plan = schedule([TargetReplicas(A0, (1,))], seen, MoveLimits(allowed=allowed)).plan("")
+    plan = plan._replace(steps=with_wave_arguments(plan.steps, **arguments))
+    with pytest.raises(HarmRefused, match="replication factor 2 -> 1") if is_refused else nullcontext():
+        decided(plan.with_estimates([*consequences.moved_replica_consequences(plan, None)]))

@@ -167,10 +167,10 @@ def test_a_broker_that_keeps_a_throttle_is_named(monkeypatch):
     fix_results(monkeypatch, leftovers, cluster_plans=[SET])
     [found] = leftovers.open_claims(Mock(), None)
     assert found == OpenClaim(claim("p", brokers="1"), False, True, ("2",))
-    assert "broker 2 does not answer" in leftovers.restoration([found]).warnings[0]
+    assert "broker 2 does not answer" in leftovers.restoration([found]).consequences[0].message
     seen = snapshot()
     seen.states[leftovers.UNCLAIMED]["settings"][TWO] = rates(None, "5")
-    assert "broker 2 stays" in throttle_changes.RemoveLeftovers().plan(seen).warnings[0]
+    assert "broker 2 stays" in throttle_changes.RemoveLeftovers().plan(seen).consequences[0].message
 
 
 def test_the_rate_from_before_the_oldest_claim_is_the_operators(monkeypatch):

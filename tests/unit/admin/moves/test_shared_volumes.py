@@ -30,8 +30,8 @@ def snapshot(hosts: str, size_mib: int = 57) -> Snapshot:
 )
 def test_the_gate_adds_up_the_replicas_for_one_volume(hosts, size_mib, gates):
     closed = closed_gates([{PLACE: (1, 2, 3)}], snapshot(hosts, size_mib))
-    assert [entry.gate for entry in closed] == gates
-    assert all("2, 3 share a volume" in entry.sentence for entry in closed)
+    assert [entry.kind for entry in closed] == gates
+    assert all("2, 3 share a volume" in entry.message for entry in closed)
 
 
 @pytest.mark.parametrize(

@@ -23,8 +23,8 @@ def planned(command, seen, **arguments):
 
 
 def test_a_plan_of_an_earlier_release_and_the_undo_of_a_new_order_only_warn():
-    assert gated(stored(1, 3), LAGGING).warnings
-    assert gated(stored(2, 1)._replace(undoes="id"), LAGGING).warnings
+    assert gated(stored(1, 3), LAGGING).allowed == {"under-replicated"}
+    assert gated(stored(2, 1)._replace(undoes="id"), LAGGING).allowed == {"under-replicated"}
 
 
 def test_an_entry_of_the_shared_journal_allows_no_gate():
@@ -37,7 +37,7 @@ def test_an_entry_of_the_shared_journal_allows_no_gate():
 
 def test_a_running_move_needs_no_further_room_and_does_not_block_its_own_plan():
     seen = snapshot(moving=["b:0"], log_dirs=[BrokerLogDir(3, "/x", 1000, 200, False, ())], sizes={("b", 0): 400})
-    assert gated(stored(1, 3, allowed=[]), seen).warnings == ()
+    assert gated(stored(1, 3, allowed=[]), seen).consequences == ()
 
 
 @pytest.mark.parametrize("broker", [2, 4])
@@ -54,7 +54,7 @@ def test_a_saved_drain_is_refused_for_a_user_who_cannot_finish_it():
 
 
 def test_a_balance_warns_of_hidden_topics():
-    assert "leave out 1 topic" in planned("reassign execute", HIDING, balance="replicas").warnings[0]
+    assert "leave out 1 topic" in planned("reassign execute", HIDING, balance="replicas").consequences[0].message
 
 
 def test_a_hidden_topic_is_denied_rather_than_missing():
@@ -70,13 +70,13 @@ def test_a_user_who_sees_only_some_topics_drains_only_a_broker_that_lists_its_re
 
 
 def test_a_begun_move_is_finished_in_an_unhealthy_cluster_but_keeps_enough_replicas():
-    assert gated(stored(1, 3, allowed=[])._replace(stored_in="journal"), LAGGING).warnings
+    assert gated(stored(1, 3, allowed=[])._replace(stored_in="journal"), LAGGING).allowed == {"under-replicated"}
     with pytest.raises(Declined, match="fewer replicas"):
         gated(stored(1, allowed=[])._replace(stored_in="journal"), snapshot(min_isr={"b": 2}))
 
 
 @pytest.mark.parametrize("stored_in", [None, "file"])
-def test_only_a_stored_plan_refers_to_its_original_command(stored_in):
+def test_a_stored_plan_is_allowed_like_a_command(stored_in):
     with pytest.raises(Declined) as refused:
         gated(stored(1, 3, allowed=[])._replace(stored_in=stored_in), LAGGING)
-    assert ("original command" in refused.value.hint) == bool(stored_in)
+    assert refused.value.hint.endswith("add --allow under-replicated")

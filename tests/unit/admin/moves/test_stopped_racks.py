@@ -48,7 +48,7 @@ def test_a_new_broker_takes_replicas_only_from_its_rack(command, arguments, fenc
     plan = gated(operation.plan(seen), seen)
     copying = [target for target in targets_of_plan(plan) if {*target.replicas} != {*target.origin}]
     assert [({*target.origin}, {*target.replicas}) for target in copying] == [({1, 2, 3}, {8, 2, 3})] * 6
-    [warning] = plan.warnings
+    [warning] = (entry.message for entry in plan.consequences)
     is_target = any(7 in target.replicas for target in targets_of_plan(plan))
     assert ("assignment are down: 7" if is_target else "outside this reassignment are down: 7 (t:1, t:3, ") in warning
     assert ("target" in warning) == is_target

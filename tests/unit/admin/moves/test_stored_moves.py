@@ -30,7 +30,7 @@ def test_a_stored_plan_begins_no_move_to_a_stopped_broker(origin):
 def test_new_replicas_for_a_broker_that_stays_cordoned_have_a_warning(cordoned, is_lifted, warns):
     lift = Change(Resource("broker", "3"), {"configs": {CORDON_SETTING: "*"}}, {"configs": {CORDON_SETTING: None}})
     seen = snapshot(log_dirs=[BrokerLogDir(cordoned, "/x", None, None, True, ())])
-    warnings = gated(stored(1, 3, changes=(lift,) * is_lifted), seen).warnings
+    warnings = gated(stored(1, 3, changes=(lift,) * is_lifted), seen).document_warnings()
     assert any(f"--broker {cordoned} {CORDON_SETTING}" in warning for warning in warnings) == warns
 
 

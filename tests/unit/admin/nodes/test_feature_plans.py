@@ -5,11 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from support.fakes.move_snapshots import decided, warned_kinds
 from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 from unit.admin.changes.test_plans import snapshot
 
+from logctl.admin.changes.guard import HarmRefused
 from logctl.admin.changes.operation import Risk
+from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.nodes.features import (
     LOWER,
@@ -74,13 +77,23 @@ def test_metadata_version_has_no_undo_and_a_warning() -> None:
     plan = ChangeFeatures({"metadata.version": 30}).plan(at(29, "metadata.version", 7, 30))
     assert plan.steps[0].sentence == "raise metadata.version to 30 (4.3-IV0)"
     assert plan.steps[0].undo is None
-    assert "a downgrade may be impossible" in plan.warnings[0]
+    assert "level-final" in warned_kinds(plan)
 
 
 def test_what_may_lose_something_is_destructive() -> None:
     plan = ChangeFeatures({"group.version": 0}, LOWER_EVEN_SO).plan(at(1))
     assert (plan.risk, plan.steps[0].undo) == (Risk.DESTRUCTIVE, None)
-    assert plan.warnings == ("metadata that the lower feature level cannot represent will be lost",)
+    assert warned_kinds(decided(plan)) == ["metadata-lost"]
+    with pytest.raises(HarmRefused):
+        decided(plan._replace(allowed=frozenset()))
+
+
+@pytest.mark.parametrize(
+    ("arguments", "how"),
+    [({}, LOWER), ({"unsafe": True}, LOWER_EVEN_SO), ({"allow": ["metadata-lost"]}, LOWER_EVEN_SO)],
+)
+def test_allowing_the_loss_of_metadata_does_what_unsafe_does(arguments, how) -> None:
+    assert find("cluster", "feature-disable").operation({"features": ["group.version"], **arguments}).how == how
 
 
 def test_what_is_so_already_is_left_alone() -> None:

@@ -7,10 +7,12 @@ from unittest.mock import MagicMock, Mock
 
 import pytest
 from support.fakes.fixed_results import commands_in, fix_results
+from support.fakes.move_snapshots import decided
 
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts import contexts, session
 from logctl.admin.contexts.contexts import Context
-from logctl.admin.moves.gates import ClosedGate, pass_gates
 from logctl.admin.nodes import local_start, secured_folder, single_replicas
 from logctl.common.errors import Declined, OperationFailed, UsageError
 
@@ -21,7 +23,7 @@ def test_the_override_is_an_option_of_the_printed_command(tmp_path, monkeypatch,
     layout, flags, reporter = Mock(members=[Mock(port=1)] * 3), Mock(yes=True, detach=detach), Mock()
 
     def offer(*_):
-        pass_gates([ClosedGate("disk", "not enough disk space")], ())
+        decided(Plan("move", steps=(Step("", "", {}),), consequences=(warning("disk", "not enough disk space"),)))
 
     try:
         local_start._replicate(tmp_path, layout, flags, "-b x:1", reporter, offer)

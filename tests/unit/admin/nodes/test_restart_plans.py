@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from support.fakes.move_snapshots import decided, warned_kinds
 
+from logctl.admin.changes.guard import HarmRefused
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.moves.facts import DISKS
 from logctl.admin.moves.goals import MoveGoal
@@ -71,15 +73,14 @@ def test_a_topic_whose_settings_cannot_be_read_may_be_blocked() -> None:
 
 
 @pytest.mark.parametrize(
-    ("minimum", "names_rights", "names_blocking"),
+    ("minimum", "names_rights", "names_replicas"),
     [({"a": UNREADABLE}, True, False), ({"a": 3}, False, True), ({"a": UNREADABLE, "b": 3}, True, True)],
 )
-def test_a_check_that_cannot_run_asks_for_rights(minimum, names_rights, names_blocking) -> None:
+def test_a_check_that_cannot_run_asks_for_rights(minimum, names_rights, names_replicas) -> None:
     topics = {name: topic(name, (1, 2, 3)) for name in minimum}
-    with pytest.raises(Declined) as raised:
-        RollingFacts(1, minimum).warnings({1: True}, topics, blocking=False)
-    hint = raised.value.hint or ""
-    assert ("describe-configs" in hint, "--blocking" in hint) == (names_rights, names_blocking)
+    harms = RollingFacts(1, minimum).restart_warnings({1: True}, topics)
+    assert {harm.kind for harm in harms} == {"outage"}
+    assert ("describe-configs" in harms[0].advice, "add replicas" in harms[0].advice) == (names_rights, names_replicas)
 
 
 def test_a_restart_that_blocks_something_is_refused_unless_that_is_accepted() -> None:
@@ -87,9 +88,9 @@ def test_a_restart_that_blocks_something_is_refused_unless_that_is_accepted() ->
     with pytest.raises(
         Declined, match="while node 1 restarts, 1 partition of topic a would be unavailable for reads and writes"
     ):
-        restart.plan(snapshot(topic("a", (1,))))
+        decided(restart.plan(snapshot(topic("a", (1,)))))
     plan = restart._replace(options=RollingOptions(blocking=True)).plan(snapshot(topic("a", (1,))))
-    assert plan.warnings == ("while node 1 restarts, 1 partition of topic a would be unavailable for reads and writes",)
+    assert warned_kinds(decided(plan)) == ["outage"]
     [change] = plan.changes
     assert change.resource == Resource("restart", "1@7@/data/node-1")
 
@@ -103,9 +104,11 @@ def test_a_broker_that_does_not_answer_is_not_counted_as_in_sync() -> None:
 def test_a_node_that_is_down_counts_as_in_sync_only_if_the_plan_starts_it() -> None:
     facts = RollingFacts(1, {"a": 2}, voters=frozenset({1, 2, 3}), lagging_voters=frozenset({3}))
     topics = {"a": topic("a", (1, 2, 3), missing=3)}
-    assert facts.warnings({3: False, 2: True, 1: True}, topics, blocking=False) == ()
-    with pytest.raises(Declined, match=r"refuse writes with acks=all; .* quorum would have no majority .*: 3\)"):
-        facts.warnings({2: True}, topics, blocking=False)
+    assert facts.restart_warnings({3: False, 2: True, 1: True}, topics) == ()
+    unwritable, no_majority = facts.restart_warnings({2: True}, topics)
+    assert unwritable.kind == no_majority.kind == "outage"
+    assert unwritable.message.endswith("refuse writes with acks=all")
+    assert no_majority.message.endswith("no majority (ids of the voters that are down or behind: 3)")
 
 
 @pytest.mark.parametrize(
@@ -119,11 +122,8 @@ def test_a_voter_is_stopped_only_while_a_majority_stays(voters: set[int], caught
 
 def test_a_restart_of_the_only_voter_has_a_warning() -> None:
     facts = RollingFacts(1, {}, voters=frozenset({1}), members=frozenset({1, 2}))
-    assert facts.warnings({2: True}, {}, blocking=False) == ()
-    assert facts.warnings({1: True}, {}, blocking=False) == (
-        "the metadata quorum has 1 voter: while a voter restarts, no partition leader is elected and no topic can be "
-        "changed",
-    )
+    assert facts.restart_warnings({2: True}, {}) == ()
+    assert [entry.kind for entry in facts.restart_warnings({1: True}, {})] == ["quorum-pauses"]
 
 
 def test_a_voter_counts_only_after_it_has_fetched_again() -> None:
@@ -164,10 +164,22 @@ def test_a_demoted_broker_becomes_the_last_choice_of_what_it_led() -> None:
     [move, elect] = plan.steps
     assert move.arguments == {"partitions": [["a", 0, [2, 3, 1]], ["b", 0, [3, 2, 1]]]}
     assert elect.arguments["partitions"] == [["a", 0], ["b", 0]]
-    assert plan.warnings == ("broker 1 stays the leader of 1 partition, because no other replica is in sync",)
+    assert warned_kinds(decided(plan)) == ["only-replica"]
     assert "leads no partition" in DemoteNode(3).plan(snapshot(topic("a", (1, 3)))).notes[0]
 
 
 def test_a_broker_that_is_not_there_gets_nothing() -> None:
     with pytest.raises(OperationFailed, match="broker 4 is not running or does not exist"):
         FillNode(4).plan(snapshot(topic("a", (1,))))
+
+
+def test_a_demotion_is_refused_while_the_other_replicas_are_out_of_sync() -> None:
+    with pytest.raises(HarmRefused) as refused:
+        decided(DemoteNode(1).plan(snapshot(topic("a", (1, 2), missing=2))))
+    assert refused.value.kinds == ["leaders-kept"]
+
+
+@pytest.mark.parametrize(("blocking", "allowed"), [(True, ()), (False, ("outage",))])
+def test_the_flag_and_the_allowed_kind_skip_the_check_before_a_stop(blocking, allowed) -> None:
+    assert RollingOptions.of({"node_id": 1, "blocking": blocking}, allowed).blocking
+    assert not RollingOptions.of({"node_id": 1}, ("disk",)).blocking

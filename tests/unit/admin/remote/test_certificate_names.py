@@ -2,13 +2,16 @@
 
 import json
 from contextlib import nullcontext
-from types import SimpleNamespace
 
 import pytest
 from support.fakes.fixed_results import commands_in, fix_results, offline_session
+from support.fakes.move_snapshots import decided
 
+from logctl.admin.changes.operation import Step
+from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.nodes.rolling import RollingOptions
+from logctl.admin.nodes.restart import restart_plan
+from logctl.admin.nodes.rolling import RollingFacts, RollingOptions
 from logctl.admin.remote import programs, renewal, services
 from logctl.admin.remote.node_settings import new_settings
 from logctl.admin.remote.rolling_requests import EngineSwitch, RollingRestart, RollingTarget
@@ -52,13 +55,16 @@ def test_a_renewal_replaces_a_damaged_certificate(machine_with):
 def resolve(monkeypatch, machine, request=RollingRestart, blocking=False):
     """Resolve a rolling operation on the machine, and return its warnings."""
     options, session = RollingOptions(blocking), offline_session()
-    fix_results(
-        monkeypatch, services, inventory_nodes=SimpleNamespace(hosts=(HOST,), options=options), services_restart=None,
-        machines_of=nullcontext(), survey=SiteSurvey({"k1": machine}, {}),
+    nodes = services.InventoryNodes((HOST,), {"k1": ""}, RollingFacts(1, {}), options)
+    calls = fix_results(
+        monkeypatch, services, inventory_nodes=nodes, services_restart=None, machines_of=nullcontext(),
+        survey=SiteSurvey({"k1": machine}, {}),
     )  # fmt: skip
-    fix_results(monkeypatch, programs, replacement=None)
+    replacing = fix_results(monkeypatch, programs, replacement=None).replacement
     request(RollingTarget(("k1",), options, ssh=True)).resolve(session)
-    return session.cluster.warn_operator.call_args_list
+    checked = replacing.call_args.args[1] if replacing.called else calls.services_restart.call_args.args[0]
+    steps = (Step("", "", {}, about=(Resource("restart", "k1"),)),)
+    return decided(restart_plan("restart k1", steps, checked.consequences(Snapshot()), options)).consequences
 
 
 @pytest.mark.parametrize("request_", [RollingRestart, lambda target: EngineSwitch(target, "logctl")])

@@ -104,7 +104,7 @@ def test_an_inventory_setting_that_a_stronger_unit_overrides_has_a_warning(plann
 @pytest.mark.parametrize(("value", "is_unset", "count"), [("2", True, 1), ("1", True, 0), ("2", False, 0)])
 def test_an_unset_replication_setting_warns_of_the_default(planned, name, value, is_unset, count):
     node, _ = planned(OLD, unset=(name,) if is_unset else (), file=FILE | {name: value})
-    assert sum(f"{name} falls" in warning for warning in _change_warnings(node, is_running=True)) == count
+    assert sum(f"{name} falls" in warning.message for warning in _change_warnings(node, is_running=True)) == count
 
 
 @pytest.mark.parametrize(("service", "is_started"), [("inactive", True), ("failed", True), ("active", False)])

@@ -49,7 +49,7 @@ def test_a_machine_is_not_switched_to_an_apache_kafka_older_than_the_metadata(
 ):
     """Level 30 is 4.3-IV0."""
     fix_results(
-        monkeypatch, programs, node_texts={}, cluster_tiering=SimpleNamespace(warnings=lambda *_, **__: ()),
+        monkeypatch, programs, node_texts={}, cluster_tiering=SimpleNamespace(consequences=lambda *_, **__: ()),
         query_machine={"version": version}, list_features=SimpleNamespace(found=[]), required_metadata_level=30,
     )  # fmt: skip
     with pytest.raises(Declined) if is_refused else nullcontext():

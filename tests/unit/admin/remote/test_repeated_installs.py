@@ -18,8 +18,8 @@ def node(monkeypatch):
     """A node that serves version 1, and after its restart the installed version."""
     node = SimpleNamespace(served="1", installed="2", run="7-run", restarts=0)
 
-    def rolled(cluster, resource, service, arguments, deadline):
-        if service.prepare(deadline):
+    def rolled(session, resource, service, arguments):
+        if service.prepare(session.deadline):
             node.served, node.restarts = node.installed or "2", node.restarts + 1
         yield from ()
         return ExplainedOutcomes()

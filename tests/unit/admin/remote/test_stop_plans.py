@@ -4,15 +4,16 @@ from contextlib import nullcontext
 
 import pytest
 from support.fakes.fixed_results import fix_results, offline_session
-from support.fakes.move_snapshots import snapshot
+from support.fakes.move_snapshots import decided, snapshot, warned_kinds
 
+from logctl.admin.changes.guard import HarmRefused
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.target import ConnectionSettings
 from logctl.admin.nodes.rolling import RollingFacts
 from logctl.admin.remote import stopping
 from logctl.admin.remote.units import unit_of, units_start
-from logctl.common.errors import Declined, Unreachable
+from logctl.common.errors import Declined
 
 CONTEXT = Context("site", nodes={f"k{node}": {"node_id": node} for node in range(1, 7)})
 FACTS = RollingFacts(3, {}, frozenset({3, 4, 5}))
@@ -29,7 +30,7 @@ def planned(monkeypatch):
         )  # fmt: skip
         monkeypatch.setattr(stopping, "service_run", lambda _, host: "" if host.node_id == 6 else "7-run")
         session = offline_session()._replace(connection_settings=ConnectionSettings((), context=CONTEXT))
-        return stopping.StopRequest(tuple(map(str, nodes)), blocking).resolve(session).plan(None)
+        return decided(stopping.StopRequest(tuple(map(str, nodes)), blocking).resolve(session).plan(None))
 
     return plan
 
@@ -43,7 +44,7 @@ def test_running_brokers_stop_first_and_the_leader_of_the_quorum_last(planned):
 @pytest.mark.parametrize("nodes", [(1,), (3,), (1, 4), (1, 6)])
 def test_a_harmless_stop_has_no_warning_and_is_checked_again(planned, nodes):
     plan = planned(*nodes)
-    assert plan.warnings == ()
+    assert plan.consequences == ()
     assert {step.arguments["blocking"] for step in plan.steps} == {False}
 
 
@@ -59,13 +60,13 @@ def test_a_harmless_stop_has_no_warning_and_is_checked_again(planned, nodes):
 def test_a_stop_that_takes_partitions_or_the_quorum_away_needs_blocking(planned, nodes, facts):
     with pytest.raises(Declined):
         planned(*nodes, facts=facts)
-    assert planned(*nodes, facts=facts, blocking=True).warnings
+    assert {*warned_kinds(planned(*nodes, facts=facts, blocking=True))} == {"outage"}
 
 
 def test_a_stop_that_cannot_be_checked_needs_blocking_unless_nothing_runs(planned):
-    with pytest.raises(Unreachable):
+    with pytest.raises(HarmRefused, match="did not answer"):
         planned(1, answers=False)
-    assert planned(1, answers=False, blocking=True).warnings
+    assert warned_kinds(planned(1, answers=False, blocking=True)) == ["outage"]
     assert planned(6, answers=False).steps == ()
 
 
