@@ -36,6 +36,6 @@ Tolerance = Annotated[
 ]
 Pinned = Annotated[tuple[str, ...], Argument("Do not move replicas of this topic: a name or a shell pattern.", "TOPIC")]
 Allow = Annotated[
-    tuple[str, ...], Argument("Proceed despite this kind of harm, such as disk, racks or min-isr.", "GATE")
+    tuple[str, ...], Argument("Proceed despite this kind of harm, such as disk, racks or min-isr.", "KIND")
 ]
 PER_BROKER = 20

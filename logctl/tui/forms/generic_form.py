@@ -68,7 +68,7 @@ _NAMES_BY_VALUE: Final = {
     "TOPIC": "topic", "SOURCE": "topic", "GROUP": "group", "FROM": "group", "TO": "group", "BROKER": "broker",
     "NODE": "node", "SETTING": "setting", "User": "principal", "PRINCIPAL": "principal", "USER": "user",
     "TARGET": "topic",
-    "OPERATION": "operation", "LIMIT": "limit", "GATE": "gate", "APPLICATION": "group", "SUBJECT": "subject",
+    "OPERATION": "operation", "LIMIT": "limit", "KIND": "gate", "APPLICATION": "group", "SUBJECT": "subject",
 }  # fmt: skip
 """By the first word of an argument's placeholder."""
 _NAMES_BY_ARGUMENT: Final = {
@@ -93,7 +93,7 @@ _PLACEHOLDERS: Final = {
     "TOTAL": "number",
     "PT1H": "1h",
     "LIST": "a,b,c",
-    "GATE": "none",
+    "KIND": "none",
 }
 _PASSWORD_HELP: Final = "The user's password, or its source: env:NAME, file:PATH or keyring:SERVICE/USER."
 

@@ -1,0 +1,18 @@
+"""A recovery of the quorum is refused if it discards a longer metadata log that the operator has not passed over."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from logctl.admin.nodes import quorum_recovery
+
+
+@pytest.mark.parametrize(
+    ("end_offset", "copy", "refusing"), [(9, None, ["longer-log-discarded"]), (5, None, []), (9, Mock(), [])]
+)
+def test_a_longer_log_is_discarded_only_for_a_named_copy(monkeypatch, end_offset, copy, refusing):
+    monkeypatch.setattr("logctl.local.bundled.recovery.end_text", lambda _: "offset 5")
+    image = Mock(topic_names={}, topics={})
+    node = Mock(node_id=2, log=Mock(epoch=1, end_offset=end_offset, image=image))
+    recovery = Mock(source=Mock(epoch=1, end_offset=5, image=image), nodes=[node], copy=copy)
+    assert [entry.kind for entry in quorum_recovery._warnings(recovery, is_moved=False) if entry.refuses] == refusing
