@@ -18,9 +18,9 @@ SLOW_START = "--timeout", "4m"
 @pytest.mark.parametrize("playbook", ["rolling-restart", "failover-drill"])
 def test_the_only_replica_of_a_partition_is_not_stopped_by_default(untidy, playbook):
     with restarts(untidy, 0):
-        refusal = untidy.play(playbook, code=1).err
+        refusal = untidy.play(playbook, code=5).err
     assert "scratch" in refusal
-    assert "blocking" in refusal
+    assert "--allow outage" in refusal
 
 
 @pytest.mark.judges("rolling-restart")
@@ -83,7 +83,7 @@ def test_a_cluster_that_requires_logins_is_left_alone(untidy):
 def test_clients_with_and_without_a_login_use_the_secured_addresses(new_untidy):
     cluster = new_untidy(secure=False)
     with restarts(cluster, 0):
-        cluster.play("secure-running-cluster", code=1)
+        cluster.play("secure-running-cluster", code=5)
     with contents_kept(cluster), cluster.live_clients():
         cluster.play("secure-running-cluster", blocking="true")
         with restarts(cluster, 0):

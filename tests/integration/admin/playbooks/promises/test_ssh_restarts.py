@@ -71,7 +71,7 @@ def test_the_fact_has_the_served_certificates(untidy, tmp_path):
 def test_every_node_restarts_in_each_run(site):
     cluster, _ = site
     with restarts(cluster, 0):
-        assert "scratch" in cluster.play("rolling-restart-ssh", code=1).err
+        assert "scratch" in cluster.play("rolling-restart-ssh", code=5).err
     for _ in range(2):
         with rolling_restart(cluster):
             cluster.play("rolling-restart-ssh", blocking="true")
@@ -82,7 +82,7 @@ def test_a_rotation_stops_at_the_first_unchanged_certificate(site):
     cluster, machines = site
     prepare_renewal(cluster, machines)
     with restarts(cluster, 0):
-        assert "scratch" in cluster.play("rotate-tls-certificates", install="renew", code=1).err
+        assert "scratch" in cluster.play("rotate-tls-certificates", install="renew", code=5).err
     with rolling_restart(cluster):
         cluster.play("rotate-tls-certificates", install="renew", blocking="true")
     assert renewed(cluster) == {1, 2, 3}
@@ -124,7 +124,7 @@ def test_an_upgrade_stops_at_the_first_unchanged_build(site):
     cluster, machines = site
     prepare_upgrade(cluster, machines)
     with restarts(cluster, 0):
-        assert "scratch" in cluster.play("rolling-upgrade", install="upgrade", code=1).err
+        assert "scratch" in cluster.play("rolling-upgrade", install="upgrade", code=5).err
     with rolling_restart(cluster):
         cluster.play("rolling-upgrade", install="upgrade", blocking="true", release="4.4")
     assert upgraded(cluster) == {1, 2, 3}
