@@ -73,7 +73,9 @@ class Judge:
         except Crash:
             law, plan_id = Law.RESUME, operator.plan_id
             finisher = operator if "--password" in line else operator.deputy
-            result = self._run(finisher, f"audit resume {plan_id} -y")
+            # A colleague cannot know that the lower replication factor was asked for.
+            allow = " --allow fewer-replicas" if "--replication-factor" in line else ""
+            result = self._run(finisher, f"audit resume {plan_id} -y{allow}")
             if result.code == _USAGE_ERROR and "--password" in line:  # the journal keeps no secrets
                 result = self._run(operator, f"{line} -y")
                 plan_id = operator.plan_id
