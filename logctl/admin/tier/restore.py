@@ -214,7 +214,7 @@ class RestoreTopic(NamedTuple):
         asked = self.request.create
         if asked.name in snapshot.topics:
             plan = asked._replace(if_not_exists=True).plan(snapshot)
-            if differences := plan.document_warnings():
+            if differences := plan.warnings:
                 hint = "omit options that conflict with the existing topic, or restore to a new topic with --as NAME"
                 raise UsageError("; ".join(differences), hint)
             return plan

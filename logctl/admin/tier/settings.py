@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import is_true
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Risk
@@ -87,8 +88,12 @@ def _tier_effects(arguments: ConfigArguments, context: StepContext) -> Iterator[
             tier = topic_tier(transition.after.name, transition.after.settings)
             yield Effect(
                 Risk.DISRUPTIVE,
-                f"without uploads to remote storage, new records of topic {tier.name} stay on the brokers' disks "
-                f"for the total retention ({limits_text(tier.retention_ms, tier.retention_bytes)})",
+                warning(
+                    "uploads-stop",
+                    f"without uploads to remote storage, new records of topic {tier.name} stay on the brokers' disks "
+                    f"for the total retention ({limits_text(tier.retention_ms, tier.retention_bytes)})",
+                    topic=tier.name,
+                ),
             )
 
 

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterable
 from typing import Final
 
+from logctl.admin.changes.consequence import not_undone
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Snapshot
 
@@ -17,7 +18,7 @@ def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
     """Return the undo without the edits that lower a total retention limit, and with a warning for each. Steps that
     then change nothing are dropped."""
     changes = {change.resource: change for change in undo.changes}
-    steps, warnings = [], list(undo.not_undone)
+    steps, warnings = [], list[str]()
     for step in undo.steps:
         if step.action != CONFIGURE or step.arguments["changes"].keys().isdisjoint(TOTAL_LIMITS):
             steps.append(step)
@@ -42,7 +43,7 @@ def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
             changes[resource] = change
             arguments = {**step.arguments, "changes": edits}
             steps.append(step._replace(sentence="; ".join(_effects(change)), arguments=arguments))
-    return undo._replace(changes=tuple(changes.values()), steps=tuple(steps), not_undone=tuple(warnings))
+    return undo._replace(changes=tuple(changes.values()), steps=tuple(steps)).with_consequences(not_undone(warnings))
 
 
 def _effects(change: Change) -> Iterable[str]:

@@ -155,7 +155,7 @@ def lost_address(remaining: int) -> str:
 def test_one_that_runs_elsewhere_is_drained_and_must_then_be_stopped_there() -> None:
     plan = Decommission(4, True).plan(snapshot(topic("a", partition(0, 1, 4)), votes=True))
     assert [step.action for step in plan.steps] == ["replicas.move", "voter.remove"]
-    assert tuple(plan.document_warnings()) == (
+    assert plan.warnings == (
         "node 4 runs on far and cannot be stopped from this machine: stop the node, then repeat the command",
         lost_address(3),
     )
@@ -211,14 +211,14 @@ def test_an_observer_takes_the_vote_of_a_node_that_leaves_two_others() -> None:
     plan = Decommission(4, False, HERE).plan(seen)
     assert [step.action for step in plan.steps][:2] == ["voter.add", "voter.remove"]
     assert (plan.steps[0].arguments["node_id"], plan.steps[0].arguments["directory_id"]) == (5, "new")
-    assert tuple(plan.document_warnings()) == (lost_address(4),)
+    assert plan.warnings == (lost_address(4),)
     enough = _with_quorum(seen, (1, 2, 3, 4), able)
     assert Decommission(4, False, HERE).plan(enough).steps[0].action == "voter.remove"
 
 
 def test_a_quorum_that_would_bear_no_further_loss_is_warned_of() -> None:
     seen = _with_quorum(snapshot(votes=True, here=True), (1, 2, 4), _observer(5))
-    warning, address = Decommission(4, False, HERE).plan(seen).document_warnings()
+    warning, address = Decommission(4, False, HERE).plan(seen).warnings
     assert address == lost_address(3)
     assert warning.startswith("the metadata quorum needs 2 of 2 voters: no voter may fail")
     assert warning.endswith("run `logctl node join --voter --data /data` to add a voter")
@@ -333,7 +333,7 @@ def test_a_decommission_names_the_address_that_goes_away_and_those_that_remain()
     seen = snapshot(topic("a", partition(0, 1, 4)), votes=True, here=True)
     brokers = {node: entry._replace(address=Address("h", 9090 + node)) for node, entry in seen.brokers.items()}
     seen = seen._replace(brokers=brokers)
-    warning = Decommission(4, True, HERE).plan(seen).document_warnings()[-1]
+    warning = Decommission(4, True, HERE).plan(seen).warnings[-1]
     assert warning.startswith("the address h:9094 of node 4 goes away")
     assert warning.endswith("bootstrap.servers=h:9091,h:9092,h:9093")
-    assert "goes away" not in str(Decommission(4, True, only_drain=True).plan(seen).document_warnings())
+    assert "goes away" not in str(Decommission(4, True, only_drain=True).plan(seen).warnings)

@@ -315,7 +315,7 @@ def test_only_the_default_throttle_is_dropped_where_it_is_not_permitted(command,
 
 def test_a_denied_topic_that_does_not_move_leaves_the_default_throttle():
     plan = planned("node drain", with_state(THROTTLE_ACCESS, topics={"z"}), node=2)
-    [only_warning] = plan.document_warnings()
+    [only_warning] = plan.warnings
     assert (plan.steps[0].action, only_warning.endswith("--cordon")) == ("throttles.set", True)
 
 
@@ -347,9 +347,7 @@ def test_topic_alter_refuses_fewer_replicas_than_min_isr_and_options_without_eff
 def test_a_throttle_from_another_journal_is_named_as_staying(command, arguments):
     seen = snapshot(MOVING)
     seen.states[UNCLAIMED]["settings"][Entity("broker", "3")] = dict.fromkeys(RATES, "512000")
-    assert any(
-        "throttle on broker 3 stays" in warning for warning in planned(command, seen, **arguments).document_warnings()
-    )
+    assert any("throttle on broker 3 stays" in warning for warning in planned(command, seen, **arguments).warnings)
 
 
 def test_one_plan_takes_bytes_and_write_rates():

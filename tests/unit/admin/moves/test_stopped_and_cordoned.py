@@ -54,7 +54,7 @@ def test_the_moves_of_a_drain_are_due_without_the_cordon_of_a_stopped_broker():
     session.cluster.refresh.return_value.brokers = {1, 2}
     plan = without_skipped(plan, skipped_changes(plan, session))
     assert plan.wants.settings == ()
-    assert plan.document_warnings()[0].startswith("broker 4 is down, so its cordon is skipped")
+    assert plan.warnings[0].startswith("broker 4 is down, so its cordon is skipped")
     assert remaining(plan, (), Snapshot(states={REPLICAS: MOVED.before})).steps == (1,)
 
 

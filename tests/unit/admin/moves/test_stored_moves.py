@@ -30,12 +30,16 @@ def test_a_stored_plan_begins_no_move_to_a_stopped_broker(origin):
 def test_new_replicas_for_a_broker_that_stays_cordoned_have_a_warning(cordoned, is_lifted, warns):
     lift = Change(Resource("broker", "3"), {"configs": {CORDON_SETTING: "*"}}, {"configs": {CORDON_SETTING: None}})
     seen = snapshot(log_dirs=[BrokerLogDir(cordoned, "/x", None, None, True, ())])
-    warnings = gated(stored(1, 3, changes=(lift,) * is_lifted), seen).document_warnings()
+    warnings = gated(stored(1, 3, changes=(lift,) * is_lifted), seen).warnings
     assert any(f"--broker {cordoned} {CORDON_SETTING}" in warning for warning in warnings) == warns
 
 
 def test_an_undo_reports_the_cordon_of_a_stopped_broker_as_not_undone():
-    undo = SimpleNamespace(wants=SnapshotRequest, plan=lambda _: Plan("", not_undone=("other",)))
+    undo = SimpleNamespace(
+        wants=SnapshotRequest, plan=lambda _: Plan("", consequences=consequence.not_undone(["other"]))
+    )
     plan = reporting_skipped(undo, {Resource("broker", "3"): consequence.warning("cordon-skipped", "down")}).plan(None)
-    assert plan.not_undone == ("other", *plan.warnings)
-    assert len(plan.warnings) == 1
+    assert [(entry.kind, entry.message) for entry in plan.consequences] == [
+        ("not-undone", "other"),
+        ("not-undone", "down"),
+    ]

@@ -40,10 +40,10 @@ def planned(folder, node_ids, edits):
 def test_the_settings_are_stored_before_the_restart_that_changes_the_topics(folder, node_ids, old):
     plan = planned(folder, node_ids, {MS: "5"})
     store, restart = plan.steps
-    assert (store.action, store.arguments["node_ids"], plan.document_warnings()) == (
+    assert (store.action, store.arguments["node_ids"], plan.warnings) == (
         "settings.store",
         node_ids,
-        ["no effect"],
+        ("no effect",),
     )
     assert [change[1:] for change in plan.changes] == [({"configs": {MS: old}}, {"configs": {MS: "5"}})]
     defaults = restart.arguments[FILE_DEFAULTS]

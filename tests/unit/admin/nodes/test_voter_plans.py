@@ -77,7 +77,7 @@ def test_an_observer_becomes_a_voter_and_undo_reverses_it() -> None:
     assert step.arguments == {"node_id": 4, "directory_id": directory(4), "listeners": [HERE]}
     assert step.undo is not None
     assert (step.undo.action, step.undo.arguments) == ("voter.remove", step.arguments)
-    assert tuple(plan.document_warnings()) == (
+    assert plan.warnings == (
         "the metadata quorum needs 3 of 4 voters: 1 voter may fail, the same as in a quorum of 3 voters",
     )
 
@@ -127,7 +127,7 @@ def test_a_vote_is_taken_away_and_can_be_given_back() -> None:
     assert (step.risk, step.undo and step.undo.action) == (Risk.DISRUPTIVE, "voter.add")
     assert step.undo is not None
     assert step.undo.arguments["listeners"] == [HERE]
-    assert tuple(plan.document_warnings()) == (
+    assert plan.warnings == (
         "the metadata quorum needs 2 of 2 voters: no voter may fail, the same as in a quorum of 1 voter",
     )
 

@@ -76,7 +76,7 @@ def test_a_decommission_disables_the_unit_unless_the_machine_is_lost(monkeypatch
     operation = SimpleNamespace(node_id=2, plan=lambda _: Plan("", steps=(Step("broker.forget", "", {}),)))
     plan = MachineDecommission(operation, HOSTS["k2"], QuorumSite(HOSTS, SiteSurvey({}, {}), None), ()).plan(seen)
     assert [step.action for step in plan.steps] == ["unit.disable", "unit.set-aside"] * disables + ["broker.forget"]
-    assert any("logctl node decommission 2" in warning for warning in plan.document_warnings()) != disables
+    assert any("logctl node decommission 2" in warning for warning in plan.warnings) != disables
 
 
 @pytest.mark.parametrize(("running", "warnings"), [({1, 2}, 0), ({1}, 0), ({1, 2, 3}, 1)])
