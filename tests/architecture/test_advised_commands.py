@@ -15,7 +15,7 @@ from logctl.common.advice import Command, advising
 
 PACKAGE = Path(__file__).parents[2] / "logctl"
 WITHOUT_SELECTED_CLUSTER = re.compile(
-    r"(engine|local|sandbox|security|streams|tier|embedded|services/\w+/server|cli/known_words)\b"
+    r"(engine|local|sandbox|security|streams|tier|embedded|services/\w+/server|admin/nodes/local_start|cli/known_words)\b"
 )
 """Servers write into logs, local nodes give their addresses themselves, and a mistyped line has no parsed flags."""
 PROD = ClusterTarget("prod:9092", "prod", "admin.properties", ["client.id=a"], dict.fromkeys(KINDS, "http://prod"))
@@ -106,6 +106,7 @@ def test_no_command_for_a_cluster_is_plain_text():
         if not (isinstance(node, ast.Call) or WITHOUT_SELECTED_CLUSTER.match(place))
         for found in re.finditer(r"logctl ([a-z][^`]*)", text_of(node))
         if takes_cluster(words := found[1].split()) and not {"CLUSTER", "--help"}.intersection(words)
+        if words[:3] != ["node", "start", "--config"]  # that form starts a node, and takes no cluster
         if found[0] != text_of(node) or command_of(words)[1]
     ]
     assert plain == []

@@ -26,6 +26,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES, ListedMove, move_row
 from logctl.admin.moves.plan_listing import PLANNED
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.system.shell_words import quote
 
@@ -132,16 +133,15 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     report["gates"] = [{"gate": closed.kind, "sentence": closed.message} for closed in schedule.closed]
     if save is not None:
         write_reassignment(save, schedule.moves)
-        pace = f"--throttle {quote(arguments['throttle'])}"
+        pace = ["--throttle", arguments["throttle"]]
         if arguments["per_broker"] != PER_BROKER:
-            pace += f" --per-broker {arguments['per_broker']}"
+            pace += ["--per-broker", arguments["per_broker"]]
         if arguments["batch"] is not None:
-            pace += f" --batch {arguments['batch']}"
+            pace += ["--batch", arguments["batch"]]
         if any(len(move.after) < len(move.before) for move in schedule.moves):
-            pace += " --allow fewer-replicas"  # the file does not say that the lower factor was asked for
-        session.front_end.note(
-            f"the reassignment plan was saved, but not started; next: logctl reassign execute {quote(save)} {pace}"
-        )
+            pace += ["--allow", "fewer-replicas"]  # the file does not say that the lower factor was asked for
+        start = Command(t"reassign execute {save} {pace}")
+        session.front_end.note(f"the reassignment plan was saved, but not started; next: {start.line}")
     is_brief = session.on_terminal and not (operation.goal and operation.goal.has_rates)
     notes = [note for note in report["notes"] if not (is_brief and note in schedule.facts.method_notes)]
     return PLANNED.view([report], cluster_id=session.cluster.cluster_id)._replace(footnotes=notes)
@@ -419,7 +419,7 @@ def set_throttle(
     if rate in ("none", "auto"):
         raise UsageError(
             f"{rate!r} is not accepted here: changing the throttle of a running reassignment needs a fixed rate",
-            "give a rate such as 1GiB, or remove the throttle with `logctl reassign throttle clear --all`",
+            f"give a rate such as 1GiB, or remove the throttle with {Command('reassign throttle clear --all')}",
         )
     return ChangeThrottleRate(parse_rate(rate))
 

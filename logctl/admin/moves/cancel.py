@@ -33,6 +33,7 @@ from logctl.admin.moves.wave_run import move_replicas
 from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 
 
@@ -110,8 +111,8 @@ def _order_warnings(chosen: list[HeldPartition]) -> tuple[Consequence, ...]:
         f"the preferred leader of {first_names(names)}"
     )
     advice = (
-        "`logctl reassign rollback last` reverts the whole reassignment and restores the replica order, and "
-        "`logctl reassign execute --leaders` balances the leaders"
+        f"{Command('reassign rollback last')} reverts the whole reassignment and restores the replica order, and "
+        f"{Command('reassign execute --leaders')} balances the leaders"
     )
     return (warning("replica-order", message, advice, partitions=names),)
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -40,6 +41,6 @@ def stopped_cordons(plan: Plan, session: Session) -> dict[Resource, Consequence]
 def skipped_cordon_warning(broker: int | str) -> str:
     return (
         f"broker {broker} is down, so its cordon is skipped and stays as it is; once the broker is running, "
-        f"`logctl node list` shows the cordon, `logctl node drain {broker} --cordon` sets it, and "
-        f"`logctl node undrain {broker}` lifts it"
+        f"{Command('node list')} shows the cordon, {Command(t'node drain {broker} --cordon')} sets it, and "
+        f"{Command(t'node undrain {broker}')} lifts it"
     )

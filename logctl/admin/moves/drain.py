@@ -20,6 +20,7 @@ from logctl.admin.moves.held import held_by, offline_advice, offline_sentence, s
 from logctl.admin.moves.schedule import with_wave_arguments
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.deadline import Backoff
+from logctl.common.advice import Command
 from logctl.common.errors import Declined
 
 ALL_REPLICAS: Final = SnapshotRequest(None, hidden=True)
@@ -45,7 +46,7 @@ def refuse_hidden_replicas(brokers: Sequence[int], snapshot: Snapshot) -> None:
             raise Declined(
                 f"node {broker} holds {hidden}, and these replicas cannot be moved",
                 "run the command as a user with Describe on all topics, or move only your own topics with "
-                f"`logctl reassign execute --drain {broker} --topic PATTERN`",
+                f"{Command(t'reassign execute --drain {broker} --topic PATTERN')}",
             )
 
 
@@ -76,5 +77,5 @@ def check_drained(plan: Plan, session: Session) -> Iterator[Remains]:
             names = [place_text(held.place) for held in lost]
             yield Remains(warning("not-empty", message, offline_advice(lost), broker=broker, offline=names), True)
         elif replicas := replicas_on(broker, snapshot):
-            advice = f"run `logctl node drain {broker}`; its option --cordon keeps new topics off the broker"
+            advice = f"run {Command(t'node drain {broker}')}; its option --cordon keeps new topics off the broker"
             yield Remains(warning("not-empty", f"broker {broker} still holds {replicas}", advice, broker=broker), True)

@@ -23,6 +23,7 @@ from logctl.admin.moves.held import (
 )
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.client.names import check_name, legal
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, is_pattern, matches, refuse_regexes, require_matches
 from logctl.common.unused_options import unused
@@ -153,7 +154,7 @@ class MoveGoal(NamedTuple):
             refuse_regexes((name for name in names if not is_pattern(name)), option)
         for name in self.topics:
             if not is_pattern(name) and not legal(name):
-                hint = "repeat --topic for each topic; `logctl reassign move` moves single partitions"
+                hint = f"repeat --topic for each topic; {Command('reassign move')} moves single partitions"
                 raise UsageError(f"--topic {name}: neither a topic name nor a shell pattern", hint)
         for name in self.factors.keys() - {SELECTED}:
             if self.topics and not matches(name, self.topics):
@@ -204,7 +205,7 @@ class MoveGoal(NamedTuple):
         if self.by in ("bytes", "rate") and partitions and not facts.sizes:
             raise OperationFailed(
                 "the cluster does not report the sizes of partitions",
-                "balance by replica count instead: `logctl reassign execute --balance replicas`",
+                f"balance by replica count instead: {Command('reassign execute --balance replicas')}",
             )
         selected, factors = self.selected(snapshot), self.factors_of(snapshot)
         partitions = [one for one in partitions if one.place[0] in selected]
@@ -255,7 +256,7 @@ class MoveGoal(NamedTuple):
         if closed := sorted(facts_of(snapshot).closed_brokers.intersection(self.to_brokers)):
             raise Declined(
                 f"broker {closed[0]} accepts no new replicas: its log directories are cordoned or offline",
-                f"leave the broker out of --to-brokers, or lift a cordon with `logctl node undrain {closed[0]}`",
+                f"leave the broker out of --to-brokers, or lift a cordon with {Command(t'node undrain {closed[0]}')}",
             )
         count = len(self.to_brokers)
         factor, topic = max((factors.get(one.place[0], len(one.target)), one.place[0]) for one in partitions)
@@ -281,7 +282,7 @@ class MoveGoal(NamedTuple):
             raise Declined(
                 f"cannot place {counted(factor, 'replica')} per partition: the number of running brokers is "
                 f"{len(snapshot.brokers)}",
-                "start more brokers first; run `logctl node list` to list the brokers",
+                f"start more brokers first; run {Command('node list')} to list the brokers",
             )
 
 

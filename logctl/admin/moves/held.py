@@ -14,6 +14,7 @@ from logctl.admin.partitions.partitions import named_partitions, place_text
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import refusal
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed
 from logctl.wire.errors import TOPIC_AUTHORIZATION_FAILED
 
@@ -108,10 +109,10 @@ def offline_advice(offline: Sequence[HeldPartition]) -> str:
     if any(len(one.settled) == 1 for one in offline):
         ways.insert(0, "start those brokers with empty disks")
     if any(len(one.settled) > 1 for one in offline):
-        ways.insert(0, "elect an out-of-sync replica with `logctl partition elect --unclean`")
+        ways.insert(0, f"elect an out-of-sync replica with {Command('partition elect --unclean')}")
     return (
-        "start the brokers that hold the offline partitions (`logctl partition list --offline`); "
-        f"to give up their records instead, {', or '.join(ways)}"
+        f"start the brokers that hold the offline partitions ({Command('partition list --offline')}); to give up "
+        f"their records instead, {', or '.join(ways)}"
     )
 
 

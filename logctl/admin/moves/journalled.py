@@ -22,6 +22,7 @@ from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.files.text import STDIN, source_name
 
@@ -85,7 +86,7 @@ def restart_warnings(
     message = (
         f"the reassignment of {first_names(names)} was cancelled, and continuing plan {record.plan_id} starts it again"
     )
-    advice = "to remove only a remaining throttle, run `logctl reassign throttle clear`"
+    advice = f"to remove only a remaining throttle, run {Command('reassign throttle clear')}"
     return (warning("cancelled-move-resumed", message, advice, partitions=names),)
 
 
@@ -135,7 +136,7 @@ def find_reassignment(
     try:
         record = history.to_undo(source, "reassign rollback") if for_rollback else history.find(source)
     except UsageError:
-        hint = "run `logctl reassign list` to list the reassignment ids"
+        hint = f"run {Command('reassign list')} to list the reassignment ids"
         raise UsageError(
             f"{source} is neither a file nor the unique id of a reassignment of this cluster", hint
         ) from None

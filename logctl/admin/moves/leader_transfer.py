@@ -14,6 +14,7 @@ from logctl.admin.moves.schedule import schedule
 from logctl.admin.partitions.elections import Elect, ElectionType
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.common.advice import Command
 from logctl.common.errors import Declined
 
 
@@ -35,7 +36,7 @@ class TransferLeader(NamedTuple):
         if unfit := [
             place_text(one.place) for one in chosen if self.broker not in {*one.partition.isr} & {*one.target}
         ]:
-            hint = "run `logctl reassign move` to place a replica on the broker"
+            hint = f"run {Command('reassign move')} to place a replica on the broker"
             partitions = f"partition{'s' * (len(unfit) > 1)} {first_names(unfit)}"
             raise Declined(f"broker {self.broker} has no in-sync replica of {partitions}", hint)
         targets = [TargetReplicas(one.place, tuple(sorted(one.target, key=self.broker.__ne__))) for one in chosen]

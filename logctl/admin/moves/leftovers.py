@@ -29,6 +29,7 @@ from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 
 CLAIMS: Final = Resource("throttle-claims", "open")
 UNCLAIMED: Final = Resource("throttle-claims", "the operator's own")
@@ -164,7 +165,7 @@ def foreign_throttle_warnings(snapshot: Snapshot) -> tuple[Consequence, ...]:
         f"{rate_text(min(brokers.values()))}: it was set by hand, by another tool, or by logctl from another user or "
         "machine"
     )
-    return (warning("foreign-throttle", message, "`logctl reassign throttle clear --all` removes it"),)
+    return (warning("foreign-throttle", message, f"{Command('reassign throttle clear --all')} removes it"),)
 
 
 def running_elsewhere(claims: Iterable[OpenClaim]) -> list[str]:
@@ -185,7 +186,7 @@ def restoration(claims: Iterable[OpenClaim]) -> Plan:
             warning(
                 "throttle-stays",
                 f"broker {broker} does not answer and keeps the replication throttle of reassignment {claim.plan_id}",
-                "run `logctl reassign throttle clear` once the broker is running",
+                f"run {Command('reassign throttle clear')} once the broker is running",
             )
             for broker in entry.unreachable
         ]

@@ -35,6 +35,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 Paths = Mapping[TopicPartition, str]
@@ -87,7 +88,7 @@ class MoveBetweenLogDirs(NamedTuple):
         if not held:
             raise OperationFailed(
                 f"broker {self.broker} has no replica of the selected partitions",
-                "run `logctl logdir describe` to list the broker's replicas",
+                f"run {Command('logdir describe')} to list the broker's replicas",
             )
         return held
 
@@ -98,7 +99,7 @@ def _levelled(log_dirs: Sequence[BrokerLogDir], any_disk: bool) -> Paths:
     if all(one.cordoned for one in usable.values()):
         raise OperationFailed(
             "the broker reports no log directory that accepts new replicas",
-            "run `logctl logdir list` to find offline or cordoned log directories",
+            f"run {Command('logdir list')} to find offline or cordoned log directories",
         )
     partitions = [
         PlacedPartition((replica.topic, replica.partition), (number,), replica.size_bytes)
@@ -225,7 +226,7 @@ def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> G
         if deadline.expired:
             raise DeadlineExceeded(
                 f"the move between log directories made no progress for {deadline.timeout_s:g} s",
-                "run `logctl logdir describe` to see which log directory holds each replica",
+                f"run {Command('logdir describe')} to see which log directory holds each replica",
             )
         try:
             found = describe_log_dirs(cluster, deadline, [broker], by_topic(wanted))

@@ -32,6 +32,7 @@ from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline, wait_until
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 
 if TYPE_CHECKING:
@@ -41,7 +42,6 @@ LOWER_MIN_ISR: Final = "min-isr.lower"
 RESTORE_MIN_ISR: Final = "min-isr.restore"
 SETTING: Final = "min.insync.replicas"
 MINIMUMS: Final = Resource("min-isr", "moved topics")
-_RESTORE_HINT: Final = "when the reassignment has ended, run `logctl reassign throttle clear` to restore the setting"
 
 
 class Lowering(TypedDict):
@@ -148,7 +148,7 @@ def _write(session: Session, values: Mapping[str, str | None], dry: bool) -> Non
     edits = {Entity("topic", topic): {SETTING: value} for topic, value in values.items()}
     apply_edits(session.cluster, edits, session.deadline, dry)
     if not dry and not wait_until(is_visible, session.deadline):
-        raise OperationFailed(f"the new {SETTING} of {topics_text(values)} is not visible", _RESTORE_HINT)
+        raise OperationFailed(f"the new {SETTING} of {topics_text(values)} is not visible", _restore_hint())
 
 
 def _with_own_minimum(step: Step, resource: Resource, seen: State) -> State:
@@ -209,9 +209,15 @@ def restore_minimums(session: Session, arguments: MinimumArguments, dry: bool) -
         }
         _write(session, values, dry=False)
     except DeadlineExceeded as error:
-        raise OperationFailed(f"{SETTING} may still be lowered: {error.message}", _RESTORE_HINT) from None
+        raise OperationFailed(f"{SETTING} may still be lowered: {error.message}", _restore_hint()) from None
     if needed:
-        raise OperationFailed(f"{SETTING} of {topics_text(needed)} stays lowered while partitions move", _RESTORE_HINT)
+        raise OperationFailed(
+            f"{SETTING} of {topics_text(needed)} stays lowered while partitions move", _restore_hint()
+        )
     outcomes[MINIMUMS] = None
     outcomes.sentences[MINIMUMS] = f"the temporary {SETTING} of {topics_text(topics)} is removed"
     return outcomes
+
+
+def _restore_hint() -> str:
+    return f"when the reassignment has ended, run {Command('reassign throttle clear')} to restore the setting"

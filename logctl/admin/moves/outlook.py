@@ -18,6 +18,7 @@ from logctl.admin.topics.disk_room import FULL_SHARE
 from logctl.admin.topics.min_isr import UNREADABLE, tolerance_text
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.positions import by_topic
+from logctl.common.advice import Command
 
 FEWER_REPLICAS: Final = "fewer-replicas"
 _NAMED_IN_COMMAND: Final = 5
@@ -77,9 +78,9 @@ def _keeping_command(moves: Wave, snapshot: Snapshot, names: Sequence[str], *, i
     if len(names) > _NAMED_IN_COMMAND or not (is_whole or len(brokers) == factor):
         return f"{lead}, name {factor} brokers for each partition"
     if not is_whole:
-        return f"{lead}: logctl reassign move {' '.join(names)} --to {','.join(map(str, brokers))}"
-    topics = " ".join(f"--topic {name}" for name in names)
-    return f"{lead}: logctl reassign execute {topics} --to-brokers {','.join(map(str, sorted(brokers)))}"
+        return f"{lead}: " + Command(t"reassign move {list(names)} --to {','.join(map(str, brokers))}").line
+    topics = [word for name in names for word in ("--topic", name)]
+    return f"{lead}: " + Command(t"reassign execute {topics} --to-brokers {','.join(map(str, sorted(brokers)))}").line
 
 
 def _racks(moves: Wave, racks: Mapping[int, str | None]) -> Iterator[Consequence]:

@@ -39,6 +39,7 @@ from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, StalePlan
 
 _RIGHT_HINT: Final = "a throttle needs AlterConfigs there; add --throttle none to move replicas without a throttle"
@@ -219,7 +220,7 @@ def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: Throttle
         if deadline.expired:
             raise OperationFailed(
                 f"broker {min(stale)[0]} still reports the throttle of an earlier reassignment",
-                f"check broker {min(stale)[0]} with `logctl cluster health`, then repeat the command",
+                f"check broker {min(stale)[0]} with {Command('cluster health')}, then repeat the command",
             )
 
 
@@ -235,7 +236,7 @@ def restore_throttles(session: Session, arguments: ClaimArguments, dry: bool) ->
     except DeadlineExceeded as error:
         raise OperationFailed(
             f"replication throttles may still be set: {error.message}",
-            "run `logctl reassign throttle clear` to remove the throttles",
+            f"run {Command('reassign throttle clear')} to remove the throttles",
         ) from None
     return {claim.resource: None}
 
@@ -244,7 +245,7 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
     if claim.is_needed(cluster, deadline):
         raise OperationFailed(
             "the replication throttles cannot be removed while partitions are moving",
-            "run `logctl reassign status` to see the reassignment's progress",
+            f"run {Command('reassign status')} to see the reassignment's progress",
         )
     whole, claim = claim, claim.without(rates_in_use(cluster, deadline))
     if kept := sorted(whole.rates.keys() - claim.rates.keys(), key=int):
@@ -258,10 +259,10 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
         if deadline.expired:
             raise DeadlineExceeded(
                 "the replication throttles were removed, but the cluster still reports them",
-                "run `logctl reassign throttle show` to check whether the throttles are gone",
+                f"run {Command('reassign throttle show')} to check whether the throttles are gone",
             )
     if down := [broker for broker in claim.rates if Entity("broker", broker) not in now]:
-        hint = "run `logctl reassign throttle clear` once the brokers are running again"
+        hint = f"run {Command('reassign throttle clear')} once the brokers are running again"
         error = OperationFailed(
             f"cannot remove the replication throttle of brokers that are down: {first_names(down)}", hint
         )

@@ -25,6 +25,7 @@ from logctl.admin.moves.report import assessed_risks, report_of
 from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule, with_wave_arguments
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.positions import by_topic
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 
 
@@ -131,7 +132,7 @@ class FillNode(NamedTuple):
         if not self.lifts_cordon and self.node_id in facts_of(snapshot).closed_brokers:
             raise OperationFailed(
                 f"broker {self.node_id} accepts no new replicas: its log directories are cordoned or offline",
-                f"run `logctl node undrain {self.node_id}` to lift the cordon and move replicas to the broker",
+                f"run {Command(t'node undrain {self.node_id}')} to lift the cordon and move replicas to the broker",
             )
         goal = MoveGoal("replicas", fill=self.node_id)
         (wanted, planned), capacities = goal.targets(snapshot), goal.capacities(snapshot)
@@ -171,7 +172,7 @@ class RollBack(NamedTuple):
         if not all(target.origin for target in targets):
             raise UsageError(
                 f"{name} does not record the original replicas, which are needed to roll back the reassignment",
-                "to roll back a reassignment, give its id from `logctl reassign list`",
+                f"to roll back a reassignment, give its id from {Command('reassign list')}",
             )
         deleted = deleted_partitions(session.cluster, [target.place for target in targets], session.deadline)
         for sentence in skipped_topics(topic for topic, _ in sorted(deleted)):

@@ -189,8 +189,8 @@ def assessed_risks(schedule: MoveSchedule) -> list[str]:
         place for place, move in copying.items() if len(move.before) < schedule.facts.min_isr.get(place[0], 1)
     ]:
         risks.append(
-            "writes with acks=all need a lower min.insync.replicas during the move, which `logctl reassign execute` "
-            f"sets and restores: {first_names(by_topic(short))}"
+            "writes with acks=all need a lower min.insync.replicas during the move, which "
+            f"`reassign execute` sets and restores: {first_names(by_topic(short))}"
         )
     if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
         risks.append(

@@ -198,8 +198,8 @@ def _beside_other_moves(
     rate = "an automatic rate" if limits.adapts else rate_text(limits.bytes_per_s or 0)
     message = (
         f"another reassignment is throttled to {rate_text(min(in_force.values()))} on "
-        f"broker{'s' * (len(in_force) > 1)} {first_names(in_force)}, and a broker has one rate: both share "
-        f"{rate} until the last one ends and removes the throttle; `logctl reassign throttle set` changes the rate"
+        f"broker{'s' * (len(in_force) > 1)} {first_names(in_force)}, and a broker has one rate: both share {rate} "
+        f"until the last one ends and removes the throttle; `reassign throttle set` changes the rate"
     )
     return shared, limits, (warning("throttle-shared", message),)
 

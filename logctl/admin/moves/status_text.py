@@ -9,6 +9,7 @@ from typing import Any
 from logctl.admin.changes.events import Progressed
 from logctl.admin.changes.outcomes import progress_text
 from logctl.admin.moves.held import first_names
+from logctl.common.advice import Command
 
 
 def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
@@ -26,15 +27,16 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
     if plan_id := item.get("interrupted_plan"):
         yield (
             f"change {plan_id} was interrupted: the cluster finishes only the running moves, and removes no throttle; "
-            f"{condition}finish the change with `logctl audit resume {plan_id}`"
+            f"{condition}finish the change with {Command(t'audit resume {plan_id}')}"
         )
     if item["state"] == "unfinished":
         plan = re.fullmatch(r"plan (\w+)", item["name"])
-        command = f"run `logctl audit resume {plan[1]}`" if plan else "repeat `logctl reassign execute`"
+        command = f"run {Command(t'audit resume {plan[1]}')}" if plan else f"repeat {Command('reassign execute')}"
         resume = f"{condition}{command} if the reassignment was interrupted"
         yield f"partition moves not started: {first_names(item['waiting'])}; {resume}"
     if item["differing"]:
         differing = first_names(item["differing"])
         yield f"partitions that no longer exist, or whose replicas differ from the reassignment plan: {differing}"
     if item["throttled_topics"]:
-        yield f"topics still throttled: {first_names(item['throttled_topics'])}; see `logctl reassign throttle show`"
+        throttled = first_names(item["throttled_topics"])
+        yield f"topics still throttled: {throttled}; see {Command('reassign throttle show')}"

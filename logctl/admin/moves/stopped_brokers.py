@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from logctl.admin.listings.wording import with_noun
 from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.partitions.partitions import place_text
+from logctl.common.advice import Command
 
 _NAMED_IN_COMMAND: Final = 20
 
@@ -37,7 +38,7 @@ def stopped_brokers(moves: Iterable[ReplicaMove], running: Collection[int]) -> S
         if len(names) > _NAMED_IN_COMMAND:
             names = [*dict.fromkeys(move.place[0] for move in led)]
         returns_to_stopped = any(broker not in running for move in led for broker in move.before)
-        flag = " --allow broker-down" if returns_to_stopped else ""
-        separator = " --" if any(name.startswith("-") for name in names) else ""
-        advice += f"; or keep the former replicas with `logctl reassign cancel{flag}{separator} {' '.join(names)}`"
+        flag = ["--allow", "broker-down"] if returns_to_stopped else []
+        separator = ["--"] if any(name.startswith("-") for name in names) else []
+        advice += f"; or keep the former replicas with {Command(t'reassign cancel {flag} {separator} {names}')}"
     return StoppedBrokers(tuple(brokers), advice)

@@ -27,6 +27,7 @@ from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.admin.configs import ALL_BROKERS, Entity
 from logctl.client.admin.partitions import under_way
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 
 _TITLE = "remove the replication throttles"
@@ -123,7 +124,7 @@ class ChangeThrottleRate(NamedTuple):
         if not settings:
             raise OperationFailed(
                 "no throttled reassignment is running",
-                "to throttle a new reassignment, add --throttle RATE to `logctl reassign execute`",
+                f"to throttle a new reassignment, add --throttle RATE to {Command('reassign execute')}",
             )
         rate = str(self.bytes_per_s)
         changes = (ChangeSettings(Entity("broker", one), dict.fromkeys(names, rate)) for one, names in settings.items())

@@ -52,6 +52,7 @@ from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
 _METADATA_LAG_S: Final = 3.0
@@ -257,7 +258,8 @@ class _WaveRun:
         error = StepStalled(
             f"the reassignment made no progress for {self._deadline.timeout_s:g} s, {left}",
             stopped.advice
-            or "the reassignment continues: follow it with `logctl reassign status`, or run `logctl reassign cancel`",
+            or f"the reassignment continues: follow it with {Command('reassign status')}, or run "
+            f"{Command('reassign cancel')}",
         )
         error.stopped_brokers = stopped.brokers
         return error
@@ -313,7 +315,7 @@ class _WaveRun:
             backoff.pause(patience)
         if names := [*map(place_text, places)]:
             message = f"the preferred leader does not lead yet in {join_names(names)}"
-            advice = "when the replicas are in sync, run `logctl partition elect --preferred --all`"
+            advice = f"when the replicas are in sync, run {Command('partition elect --preferred --all')}"
             yield Remains(warning("leaders-not-elected", message, advice, partitions=names))
 
 

@@ -15,6 +15,7 @@ from logctl.client.admin.storage import describe_damage
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, ClusterBroker, refusal
+from logctl.common.advice import Command
 from logctl.tier.names import METADATA_TOPIC
 
 _FENCED_PATIENCE_S: Final = 0.5
@@ -60,8 +61,8 @@ class LogDamage(NamedTuple):
     def hint(self) -> str:
         if self.is_lost:
             return (
-                "new records get these offsets again: move the consumer groups with `logctl group reset`, or stop "
-                "the node and restore the folder from a backup. This finding ends with the node's next start"
+                f"new records get these offsets again: move the consumer groups with {Command('group reset')}, or "
+                "stop the node and restore the folder from a backup. This finding ends with the node's next start"
             )
         if self.is_replaced:
             return (
@@ -70,9 +71,9 @@ class LogDamage(NamedTuple):
             )
         if self.is_tiered:
             return (
-                "the broker serves these records from remote storage as soon as it has read their objects; `logctl "
-                f"tier status {self.topic} --partitions` shows errors and what is uploaded. Only for records that are "
-                f"not in remote storage: {self._replace(is_tiered=False).hint}"
+                "the broker serves these records from remote storage as soon as it has read their objects; "
+                f"{Command(t'tier status {self.topic} --partitions')} shows errors and what is uploaded. Only for "
+                f"records that are not in remote storage: {self._replace(is_tiered=False).hint}"
             )
         return f"check the broker's disk; {self._remedy}. {_TRANSACTIONS}"
 
@@ -83,7 +84,7 @@ class LogDamage(NamedTuple):
                 f"every in-sync replica is damaged, so all stay in use, but broker {self.intact_on} has these records "
                 f"intact. To repair, stop broker {self.broker}, move the damaged file out of its folder, and copy in "
                 f"the file with the same name and size from broker {self.intact_on}, if that file is undamaged. Until "
-                f"then `logctl partition transfer-leader {self._place} --to {self.intact_on}` serves the records"
+                f"then {Command(t'partition transfer-leader {self._place} --to {self.intact_on}')} serves the records"
             )
         if self.others:
             replaced = "the replica is replaced once a scrub has found another in-sync replica undamaged"
@@ -94,14 +95,15 @@ class LogDamage(NamedTuple):
         if self.topic == OFFSETS_TOPIC:
             return (
                 f"there is no other replica. {restore}, or move that segment's files (NUMBER.*) out of the folder. "
-                "Groups then lose the offsets that they committed in that segment: set them with `logctl group reset`"
+                "Groups then lose the offsets that they committed in that segment: set them with "
+                f"{Command('group reset')}"
             )
         if self.is_internal:
             return f"there is no other replica, and an internal topic cannot be trimmed. {restore}"
         return (
             "there is no other replica, and the other records are still served. Clients that check no checksums, as "
-            f"librdkafka by default, get the altered records without an error. {restore}, or move consumers to "
-            f"offset {self.end_offset} with `logctl group reset`. The finding also ends with {self._trim}"
+            f"librdkafka by default, get the altered records without an error. {restore}, or move consumers to offset "
+            f"{self.end_offset} with {Command('group reset')}. The finding also ends with {self._trim}"
         )
 
     @property
@@ -111,15 +113,14 @@ class LogDamage(NamedTuple):
     @property
     def _trim(self) -> str:
         trim = (
-            f"`logctl topic trim {self._place} --before-offset {self.end_offset}`, which deletes the damaged records "
-            "and all earlier records"
+            f"{Command(t'topic trim {self._place} --before-offset {self.end_offset}')}, which deletes the damaged "
+            "records and all earlier records"
         )
         if not self.is_compact_only:
             return trim
-        return (
-            f"{trim}. The topic is compacted: first run `logctl config set cleanup.policy=compact,delete "
-            f"retention.ms=-1 retention.bytes=-1 --topic {self.topic}`, and afterwards set cleanup.policy=compact again"
-        )
+        settings = ["cleanup.policy=compact,delete", "retention.ms=-1", "retention.bytes=-1"]
+        keep = Command(t"config set {settings} --topic {self.topic}")
+        return f"{trim}. The topic is compacted: first run {keep}, and afterwards set cleanup.policy=compact again"
 
     def spares(self, other: LogDamage) -> bool:
         """Whether this replica is known to have the first damaged records of the other replica."""

@@ -21,6 +21,7 @@ With ZooKeeper a broker has no vote, and its registration ends with its process:
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
@@ -54,6 +55,7 @@ from logctl.client.capabilities import need
 from logctl.client.connection.link import Address, NotOffered
 from logctl.client.deadline import Deadline, wait_until
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.common.node_description import LocalNode
 from logctl.local import local_cluster, local_nodes
@@ -152,7 +154,7 @@ class Decommission(NamedTuple):
             )
         goal = MoveGoal(drain=(self.node_id,)) if mine else None  # without a goal, only leftover throttles are removed
         if goal and not self.only_drain and (lost := goal.offline(snapshot)):
-            repair = f"`logctl node drain {self.node_id}` repairs any other partitions of the node"
+            repair = f"{Command(t'node drain {self.node_id}')} repairs any other partitions of the node"
             raise Declined(offline_sentence(lost), f"{offline_advice(lost)}; {repair}")
         return Reassign(goal, self.pace).plan(snapshot._replace(failures={}))
 
@@ -216,8 +218,8 @@ class Decommission(NamedTuple):
         quorum = snapshot.states.get(QUORUM) or {"voters": {}}
         is_voter = str(self.node_id) in quorum["voters"]
         if is_voter and not self.is_listed and successor(quorum, self.node_id, snapshot.brokers) is None:
-            place = local_nodes.data_flag(Path(self.here.folder)) if self.here else ""
-            more = f"run `logctl node join --voter{place}` to add a voter"
+            place = shlex.split(local_nodes.data_flag(Path(self.here.folder))) if self.here else []
+            more = f"run {Command(t'node join --voter {place}')} to add a voter"
             found = tolerance(len(quorum["voters"]) - 1, more)
         if self._broker(snapshot) is None and held_by(self.node_id, snapshot):
             reason = "the cluster does not list the broker (Apache Kafka before 4.0 does not list stopped brokers)"
@@ -261,7 +263,7 @@ class Decommission(NamedTuple):
         host = snapshot.brokers[self.node_id].address.host
         raise Declined(
             f"node {self.node_id} holds no replicas, but runs on {host} and cannot be stopped from this machine",
-            f"stop the node on its host, then run `logctl node decommission {self.node_id}` to unregister it"
+            f"stop the node on its host, then run {Command(t'node decommission {self.node_id}')} to unregister it"
             + ("" if self.here else "; if the node is on this machine, give the --data folder it was started with"),
         )
 
@@ -364,7 +366,7 @@ def _refuse_another_node(cluster: Cluster, log_dir: Path, node_id: int) -> None:
         raise OperationFailed(
             f"{log_dir} belongs to node {found['node_id']} of cluster {found['cluster_id']}, not to node {node_id} of "
             "the connected cluster",
-            "the log directory was not changed; run `logctl node decommission` again to make a new plan",
+            f"the log directory was not changed; run {Command('node decommission')} again to make a new plan",
         )
 
 
@@ -372,5 +374,6 @@ def refuse_while_it_holds(session: Session, node_id: int) -> None:
     if mine := replicas_on(node_id, observe(session, ALL_REPLICAS)):
         raise Declined(
             f"node {node_id} was assigned new replicas during the decommission: {mine}",
-            f"run `logctl node decommission {node_id} --drain` to move all of the node's replicas to other brokers",
+            f"run {Command(t'node decommission {node_id} --drain')} to move all of the node's replicas to other "
+            "brokers",
         )

@@ -24,6 +24,7 @@ from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common import metrics_listener
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes, start_options
@@ -93,7 +94,7 @@ class SwitchLocalNodes(NamedTuple):
             raise Declined(
                 f"the nodes have logctl's setting ssl.mode={mode}, which needs listeners that serve both TLS and "
                 "plain connections; Apache Kafka has no such listeners",
-                "run the remaining stages of `logctl node secure`, up to `require`, then repeat the command",
+                f"run the remaining stages of {Command('node secure')}, up to `require`, then repeat the command",
             )
 
     def wants(self) -> SnapshotRequest:

@@ -22,6 +22,7 @@ from logctl.client.admin.cluster import update_feature_levels
 from logctl.client.capabilities import ask_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.tier.names import PLUGIN_FEATURE_LEVELS
 
@@ -116,7 +117,7 @@ def _unknown_feature(name: str) -> OperationFailed:
     release = ".".join(map(str, min(_SINCE[name]))) if name in _SINCE else ""
     since = f", which Apache Kafka uses from release {release} on" if release else ""
     return OperationFailed(
-        f"this cluster has no feature {name}{since}", "run `logctl cluster features` to list the features"
+        f"this cluster has no feature {name}{since}", f"run {Command('cluster features')} to list the features"
     )
 
 
@@ -203,7 +204,7 @@ class ChangeFeatures(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if not self.levels:
-            raise UsageError("no feature was named", "run `logctl cluster features` to list the features")
+            raise UsageError("no feature was named", f"run {Command('cluster features')} to list the features")
         for name, level in self.levels.items():
             if not 0 <= level <= 32767:
                 raise UsageError(f"{name}={level}: the feature level must be from 0 to 32767")
@@ -244,7 +245,8 @@ class ChangeFeatures(NamedTuple):
             raise OperationFailed(
                 f"feature {name} is at level {level_text(name, now)}, which is {'above' if now > level else 'below'} "
                 f"the requested level {level}",
-                f"run `logctl cluster {other}` to {'lower' if now > level else 'raise'} the level of feature {name}",
+                f"run {Command(t'cluster {other}')} to {'lower' if now > level else 'raise'} the level of feature "
+                f"{name}",
             )
         _check_range(name, state, level)
         return True

@@ -16,6 +16,7 @@ from logctl.client.admin.quorum import describe_quorum
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 
 
@@ -61,14 +62,16 @@ class JoinInfo(NamedTuple):
                 raise Declined(
                     f"this cluster runs feature {name} at level {level_text(name, level)}, but logctl's bundled broker "
                     + (f"supports levels {lowest} to {highest}" if highest else "does not support this feature"),
-                    "start the new node with Apache Kafka instead of `logctl node join`; "
-                    "run `logctl cluster features` to list the feature levels that the new node must support",
+                    f"start the new node with Apache Kafka instead of `node join`; run "
+                    f"{Command('cluster features')} to list the feature levels that the new node must support",
                 )
 
     def refuse_fixed_voters(self) -> None:
         """Raises OperationFailed if no voter can be added."""
         if self.kraft_version < 1:
-            how = "run `logctl cluster feature-upgrade kraft.version=1` to allow new voters, or join without --voter"
+            how = (
+                f"run {Command('cluster feature-upgrade kraft.version=1')} to allow new voters, or join without --voter"
+            )
             raise OperationFailed(
                 "the voters of this cluster are fixed by controller.quorum.voters (kraft.version 0)",
                 how if self.kraft_highest >= 1 else "join without --voter",
@@ -81,7 +84,8 @@ def ask_to_join(cluster: Cluster, deadline: Deadline) -> JoinInfo:
     quorum = describe_quorum(cluster, deadline)
     if quorum.leader_id is None:
         raise OperationFailed(
-            "the metadata quorum has no leader now: no node can join", "run `logctl cluster quorum` to check the voters"
+            "the metadata quorum has no leader now: no node can join",
+            f"run {Command('cluster quorum')} to check the voters",
         )
     texts = [quorum.addresses.get(one.node_id, "") for one in quorum.voters]
     listeners = [parse_listener(text) for listed in texts for text in listed.split(", ") if text]

@@ -29,6 +29,7 @@ from logctl.admin.nodes.local_start import CarryOut
 from logctl.admin.nodes.shared_settings import inherited_settings, read_shared_settings
 from logctl.admin.nodes.voters import AddVoter, parse_listener
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined, OperationFailed, UsageError
 from logctl.common.files.properties import escaped
 from logctl.common.ports import free_port
@@ -120,8 +121,8 @@ def _in_folder(folder: Path, request: JoinRequest, welcome: JoinInfo) -> NodeSta
     if request.voter and not member.votes:
         raise UsageError(
             f"--voter cannot be used: an earlier join added node {member.node_id} as a quorum observer, without a vote",
-            f"leave out --voter, or remove the node with `logctl node decommission {member.node_id}` "
-            "and run `logctl node join --voter` again",
+            f"leave out --voter, or remove the node with {Command(t'node decommission {member.node_id}')} and run "
+            f"{Command('node join --voter')} again",
         )
     layout = layout.with_member(member)
     given = request.given
@@ -175,7 +176,7 @@ def _in_directory(
             source, remedy = f"-c process.roles={given['process.roles']}", "give -c process.roles=broker,controller"
         else:
             source = f"the existing file {config}"
-            remedy = f"rename {config} so that `logctl node join` writes a new configuration file"
+            remedy = f"rename {config} so that `node join` writes a new configuration file"
         raise UsageError(
             f"--voter cannot be used: {source} configures the node without the controller role",
             f"leave out --voter, or {remedy}",

@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.common.system import shell_words
 from logctl.local import lifecycle, local_nodes, moved_folder
@@ -252,7 +253,7 @@ def _secured(folder: Path, flags: StartFlags) -> StartFlags:
         raise UsageError(
             f"--secure needs a new data folder: the nodes of {folder} were started without --secure, and suddenly "
             "requiring a login could lock out their clients",
-            "start with a new --data folder, or secure the running nodes with `logctl node secure`",
+            f"start with a new --data folder, or secure the running nodes with {Command('node secure')}",
         )
     from logctl.admin.nodes.secured_folder import make_files
 

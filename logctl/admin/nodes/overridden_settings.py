@@ -9,8 +9,8 @@ from logctl.admin.changes.config_values import as_integer, same_value
 from logctl.admin.configs.file_defaults import spellings
 from logctl.admin.nodes.shared_settings import BrokerSettings
 from logctl.client.admin.configs import Config
+from logctl.common.advice import Command
 from logctl.common.amounts import in_unit_of
-from logctl.common.system import shell_words
 
 _INTEGERS: Final = ("short", "int", "long")
 
@@ -57,15 +57,15 @@ class Override(NamedTuple):
         value is cluster-wide."""
         lost, winner = f"{self.name}={self.wanted} has no effect", f"{self.winner}={self.value}"
         if self.source == "settings file":
-            remedy = f"logctl node install {machine} --unset {self.winner}"
-            return f"{lost} on {machine}, whose settings file also has {winner}: run `{remedy}`"
+            remedy = Command(t"node install {machine} --unset {self.winner}")
+            return f"{lost} on {machine}, whose settings file also has {winner}: run {remedy}"
         if self.source == "broker":
-            cause, target = f"{lost} on {machine}, because broker {node_id} has {winner}", f"--broker {node_id}"
+            cause, target = f"{lost} on {machine}, because broker {node_id} has {winner}", ["--broker", str(node_id)]
         else:
-            cause, target = f"{lost}, because the cluster-wide {winner} overrides the setting", "--broker-defaults"
+            cause, target = f"{lost}, because the cluster-wide {winner} overrides the setting", ["--broker-defaults"]
         if self.source == "all brokers" and self.winner == "min.insync.replicas":  # brokers may refuse the removal
-            return f"{cause}: run `logctl config set {target} {shell_words.quote(f'{self.name}={self.wanted}')}`"
-        return f"{cause}: once no restart is pending, run `logctl config unset {target} {self.winner}`"
+            return f"{cause}: run {Command(t'config set {target} {self.name}={self.wanted}')}"
+        return f"{cause}: once no restart is pending, run {Command(t'config unset {target} {self.winner}')}"
 
 
 def overrides(wanted: Mapping[str, str], file: Mapping[str, str], running: Mapping[str, Config]) -> Iterator[Override]:

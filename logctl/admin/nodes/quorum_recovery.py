@@ -15,6 +15,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.local.local_nodes import data_flag
@@ -214,10 +215,10 @@ def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[Consequence]:
 
 def _next_steps(recovery: Recovery) -> str:
     if recovery.layout:
-        return f"next: `logctl up{data_flag(Path(recovery.nodes[0].log_dir).parent)}`, then `logctl cluster health`"
+        return f"next: `logctl up{data_flag(Path(recovery.nodes[0].log_dir).parent)}`, then {Command('cluster health')}"
     return (
-        f"next: run this command with --survivor {recovery.survivor_id} for every other node, reformatted or not, "
-        "and start all nodes. `logctl cluster health` then gives the commands that add the other voters again"
+        f"next: run this command with --survivor {recovery.survivor_id} for every other node, reformatted or not, and "
+        f"start all nodes. {Command('cluster health')} then gives the commands that add the other voters again"
     )
 
 

@@ -64,7 +64,7 @@ class RestartRequest(NamedTuple):
         if any(Path(here[node_id].log_dir).parent != folder for node_id in wanted):
             raise UsageError(
                 "nodes that were started with different --data folders cannot be restarted in one command",
-                "run `logctl node restart ID... --data FOLDER` once for each --data folder of the nodes",
+                "run `node restart ID... --data FOLDER` once for each --data folder of the nodes",
             )
         facts = rolling_facts(session.cluster, session.deadline)
         if any(here[node_id].engine == "logctl" for node_id in wanted):

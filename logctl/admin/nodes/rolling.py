@@ -33,6 +33,7 @@ from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connection.link import Address, Link, NotOffered
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
 
 NODE_TIMEOUT_S: Final = 600.0
@@ -364,8 +365,8 @@ class _Rejoin:
                 raise DeadlineExceeded(
                     f"node {self._node_id} is not back in sync, and made no progress for {deadline.timeout_s:g} s: "
                     f"{reason}",
-                    f"no further node was stopped; check `logctl cluster health` and the log of node {self._node_id}, "
-                    "then continue with the other nodes: `logctl audit resume`",
+                    f"no further node was stopped; check {Command('cluster health')} and the log of node "
+                    f"{self._node_id}, then continue with the other nodes: {Command('audit resume')}",
                 )
 
     def _replicas_behind(self, deadline: Deadline) -> int:

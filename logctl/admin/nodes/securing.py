@@ -33,6 +33,7 @@ from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.system import shell_words
 from logctl.local import start_options
@@ -73,18 +74,18 @@ class SecureRequest(NamedTuple):
         stages = _stages_of_brokers(session.cluster, session.deadline)
         if set(stages) != {node.node_id for node in restart.nodes}:
             raise Declined(
-                f"`logctl node secure` requires that all nodes of the data folder {folder} are running "
-                "and that the cluster has no other brokers",
-                f"start stopped nodes with `logctl node start NODE` and repeat `logctl node secure`, or {_BY_HAND}",
+                f"`node secure` requires that all nodes of the data folder {folder} are running and that "
+                "the cluster has no other brokers",
+                f"start stopped nodes with {Command('node start NODE')} and repeat {Command('node secure')}, or "
+                f"{_BY_HAND}",
             )
         if not is_secured(folder):
             _refuse_own_security(session, folder)
         if self.stage == "require" and session.connection_settings.protocol == "PLAINTEXT":
             raise Declined(
-                "`logctl node secure require` would lock logctl out: it makes TLS mandatory, and logctl connects "
-                "without TLS",
-                f"run `logctl node secure prefer` first, then repeat `logctl node secure require` "
-                f"with -C {folder.name} or --command-config {shell_words.quote(str(admin_properties(folder)))}",
+                "`node secure require` would lock logctl out: it makes TLS mandatory, and logctl connects without TLS",
+                f"run {Command('node secure prefer')} first, then repeat {Command('node secure require')} with -C "
+                f"{folder.name} or --command-config {shell_words.quote(str(admin_properties(folder)))}",
             )
         if self.at_least and min(map(_STAGES.index, stages.values())) >= _STAGES.index(self.stage):
             return SecureNodes(self.stage, restart._replace(nodes=()), {})
@@ -100,7 +101,7 @@ def _stages_of_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, str]:
         if _MODE not in values:
             raise UsageError(
                 f"broker {entity.name} has no setting {_MODE}",
-                "`logctl node secure` needs nodes that run logctl's own broker, not Apache Kafka",
+                "`node secure` needs nodes that run logctl's own broker, not Apache Kafka",
             )
         stages[int(entity.name)] = values[_MODE] if values.get(_KEYSTORE) else "off"
     return stages
@@ -110,13 +111,11 @@ def _refuse_own_security(session: Session, folder: Path) -> None:
     options = start_options.load(folder)
     given = set(options.settings).union(*options.of_nodes.values())
     if own := sorted(given & {"listeners", *secured_settings(folder, "")}):
-        raise Declined(
-            f"the nodes have custom settings that conflict with `logctl node secure`: {', '.join(own)}", _BY_HAND
-        )
+        raise Declined(f"the nodes have custom settings that conflict with `node secure`: {', '.join(own)}", _BY_HAND)
     if not admin_properties(folder).exists() and list_users(session.cluster, session.deadline, [ADMIN]).users:
         raise Declined(
             f"user {ADMIN} already exists, and securing the nodes would replace its password",
-            f"delete the SCRAM user {ADMIN} before you run `logctl node secure`, or {_BY_HAND}",
+            f"delete the SCRAM user {ADMIN} before you run {Command('node secure')}, or {_BY_HAND}",
         )
 
 
@@ -136,7 +135,7 @@ class SecureNodes(NamedTuple):
                 raise OperationFailed(
                     f"node {node_id} cannot go from {_stage_text(stage)} straight to {_stage_text(self.stage)}: "
                     f"the stages are {', '.join(_STAGES)}, and none may be skipped",
-                    f"run `logctl node secure {following}` first ({_MEANINGS[following]})",
+                    f"run {Command(t'node secure {following}')} first ({_MEANINGS[following]})",
                 )
 
     def wants(self) -> SnapshotRequest:
@@ -153,9 +152,7 @@ class SecureNodes(NamedTuple):
         sentence = f"store {_MODE}={self.stage} ({_MEANINGS[self.stage]}){first} in data folder {folder.name}"
         store = Step(store_stage.name, sentence, StageArguments(folder=folder.name, stage=self.stage), about=(folder,))
         effect = (
-            "are refused from now on"
-            if self.stage == "require"
-            else "keep full access until `logctl node secure require`"
+            "are refused from now on" if self.stage == "require" else "keep full access until `node secure require`"
         )
         return restarts._replace(
             title=title,

@@ -12,6 +12,7 @@ from logctl.admin.changes.config_values import same_value
 from logctl.client.admin.configs import Config, broker_settings
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.tier.names import INSTANCE_METADATA, SWITCH_SETTING, URL_SETTING
 
 _DURATIONS: Final = {
@@ -60,8 +61,8 @@ class DifferingSetting(NamedTuple):
     def hint(self) -> str:
         if self.is_dynamic:
             return (
-                f"run `logctl config set --broker-defaults {self.name}=VALUE`, and remove each per-broker override "
-                f"with `logctl config unset --broker ID {self.name}`"
+                f"run {Command(t'config set --broker-defaults {self.name}=VALUE')}, and remove each per-broker "
+                f"override with {Command(t'config unset --broker ID {self.name}')}"
             )
         return f"give {self.name} the same value in the settings of every node, and restart the changed nodes"
 

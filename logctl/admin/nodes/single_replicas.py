@@ -14,8 +14,8 @@ from logctl.client.admin.groups import list_broker_groups
 from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
-from logctl.common.system.shell_words import quote
 
 MIN_ISR: Final = "min.insync.replicas"
 _SHOWN: Final = 10
@@ -64,11 +64,11 @@ def loss_warnings(cluster: Cluster, emptied: Collection[int]) -> list[str]:
     readers, is_complete = _readers(cluster, view.brokers, lost)
     warnings += [
         f"group {group} has offsets from before the loss, and skips new records below those offsets; stop its "
-        f"consumers, and run `logctl group reset {quote(group)} {options} --to-earliest`"
+        f"consumers, and run {Command(t'group reset {group} {options} --to-earliest')}"
         for group, options in readers.items()
     ]
     if not is_complete:
-        warnings.append("not all groups could be checked for offsets in those partitions; see `logctl group list`")
+        warnings.append(f"not all groups could be checked for offsets in those partitions; see {Command('group list')}")
     return warnings
 
 
@@ -79,7 +79,7 @@ def _numbers_text(numbers: Sequence[int]) -> str:
     return ",".join(map(str, ordered))
 
 
-def _readers(cluster: Cluster, brokers: Collection[int], lost: Mapping[str, list[int]]) -> tuple[dict[str, str], bool]:
+def _readers(cluster: Cluster, brokers: Collection[int], lost: Mapping[str, list[int]]) -> tuple[dict[str, list[str]], bool]:
     """Return the groups with offsets in the partitions, each with the options that select those partitions, and
     whether all groups were read."""
     failures: dict[str, LogctlError] = {}
@@ -95,8 +95,7 @@ def _readers(cluster: Cluster, brokers: Collection[int], lost: Mapping[str, list
         read = {
             topic: [number for number in numbers if (topic, number) in committed] for topic, numbers in lost.items()
         }
-        options = [f"--topic {topic}:{','.join(map(str, numbers))}" for topic, numbers in read.items() if numbers]
-        if options:
-            readers[group] = " ".join(options)
+        if places := [f"{topic}:{','.join(map(str, numbers))}" for topic, numbers in read.items() if numbers]:
+            readers[group] = [word for place in places for word in ("--topic", place)]
     is_loading = any(answer.error_code for answer in listed.answers.values())
     return readers, listed.complete and not failures and not is_loading

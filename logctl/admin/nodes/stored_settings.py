@@ -18,10 +18,10 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.configs.file_defaults import FILE_DEFAULTS, file_defaults_change, spellings
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.nodes.overridden_settings import RunningSettings, overrides
 from logctl.admin.nodes.restart import RestartNodes
 from logctl.client.admin.configs import Entity, describe_each
+from logctl.common.advice import Command
 from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
 from logctl.local import local_nodes, start_options
@@ -55,7 +55,8 @@ def edits_of(settings: Mapping[str, str | Secret], unset: tuple[str, ...]) -> Ed
     if fixed := sorted(_NOT_IN_TURN.intersection((*settings, *unset))):
         raise UsageError(
             f"{fixed[0]} cannot be changed by restarting the nodes in turn",
-            "use `logctl node secure` for TLS and logins; for other settings, run `logctl down`, then `logctl up -c`",
+            f"use {Command('node secure')} for TLS and logins; for other settings, run `logctl down`, then `logctl up "
+            "-c`",
         )
     edits: dict[str, str | Secret | None] = dict.fromkeys(unset)
     for name, value in settings.items():
@@ -148,7 +149,7 @@ class RestartWithSettings(NamedTuple):
         configs = [one for node_id in ids for one in found.get(node_id, {}).values() if one.name in edits]
         running = {one.name: one.value for one in reversed(configs) if one.value and not looks_secret(one.name)}
         warnings = override_warnings(options, ids, edits, RunningSettings(found))
-        overridden = tuple(with_commands_for(session.target, text) for text in warnings)
+        overridden = tuple(warnings)
         return cls(restart, [] if for_all else ids, edits, running, overridden)
 
     def check(self) -> None:

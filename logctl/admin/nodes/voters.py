@@ -31,6 +31,7 @@ from logctl.admin.listings.wording import counted
 from logctl.client.admin.quorum import Quorum, QuorumReplica, add_raft_voter, describe_quorum, remove_raft_voter
 from logctl.client.capabilities import need
 from logctl.client.routing import ClusterBroker
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire.primitives import uuid_from_text
 
@@ -41,8 +42,7 @@ _SAFE_COUNT: Final = 3
 QUORUM: Final = Resource("quorum", "metadata")
 ALIVE_MS: Final = 10_000
 """A voter that has not been caught up for longer than this counts as gone."""
-_LOOK: Final = "run `logctl cluster quorum -o wide` to list the voters and observers"
-_UPGRADE: Final = "run `logctl cluster feature-upgrade kraft.version=1` to allow adding and removing voters"
+_UPGRADE: Final = Command("cluster feature-upgrade kraft.version=1")
 
 
 class VoterArguments(TypedDict):
@@ -88,7 +88,7 @@ class AddVoter(NamedTuple):
         if known is not None:
             raise OperationFailed(
                 f"node {self.node_id} is already a voter with another directory id, {known['directory_id']}",
-                f"remove the old voter first: `logctl cluster quorum-remove {self.node_id}`",
+                f"remove the old voter first: {Command(t'cluster quorum-remove {self.node_id}')}",
             )
         follower = self._follower(quorum)
         change, step = addition(self.node_id, follower["directory_id"], self.listeners)
@@ -123,7 +123,7 @@ class AddVoter(NamedTuple):
         raise OperationFailed(
             f"node {self.node_id} is not fetching the metadata log"
             + (f" with directory id {self.directory_id}" if self.directory_id else ""),
-            f"set controller.quorum.bootstrap.servers on node {self.node_id}, and start the node; {_LOOK}",
+            f"set controller.quorum.bootstrap.servers on node {self.node_id}, and start the node; {_look()}",
         )
 
 
@@ -187,7 +187,9 @@ def refuse_fixed_voters(snapshot: Snapshot) -> None:
         able = feature is not None and (feature["highest"] or 0) >= 1
         raise OperationFailed(
             "the voters of this cluster are fixed by controller.quorum.voters (kraft.version 0)",
-            _UPGRADE if able else "first upgrade the nodes to Apache Kafka 4.1 or later, which can raise kraft.version",
+            f"run {_UPGRADE} to allow adding and removing voters"
+            if able
+            else "first upgrade the nodes to Apache Kafka 4.1 or later, which can raise kraft.version",
         )
 
 
@@ -195,7 +197,7 @@ def refuse_minority(quorum: Mapping[str, Any], node_id: int) -> None:
     """Raises Declined where the voters that are left would have no majority alive, and OperationFailed if that is
     unknown because there is no leader."""
     if quorum["leader"] is None:
-        raise OperationFailed("the metadata quorum has no leader now, so its voters cannot be changed", _LOOK)
+        raise OperationFailed("the metadata quorum has no leader now, so its voters cannot be changed", _look())
     rest = {name: one for name, one in quorum["voters"].items() if name != str(node_id)}
     alive = sorted(int(name) for name, one in rest.items() if one["alive"])
     if not rest:
@@ -298,7 +300,7 @@ def _parse_directory(text: str | None) -> bytes:
     try:
         return uuid_from_text(text or "")
     except ValueError as wrong:
-        raise UsageError(str(wrong), _LOOK) from None
+        raise UsageError(str(wrong), _look()) from None
 
 
 # -- looking -----------------------------------------------------------------------------------------------------------
@@ -373,3 +375,7 @@ def remove_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict
 
 
 QUORUM_KIND: Final = ResourceKind("quorum", observe=observe_quorum)
+
+
+def _look() -> str:
+    return f"run {Command('cluster quorum -o wide')} to list the voters and observers"

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from logctl.common.advice import Command
 from logctl.common.errors import Declined
 
 
@@ -49,7 +50,7 @@ def previous_build(histories: Mapping[str, BuildHistory]) -> str:
     with a later build. Raises Declined if the histories name no such build."""
     replaced = {digest for history in histories.values() for digest in history.digests[:-1]}
     upgraded_to = {history.digests[-1] for history in histories.values() if len(history.digests) > 1}
-    hint = "name the build with --executable FILE; `logctl node diff` shows the build of each machine"
+    hint = f"name the build with --executable FILE; {Command('node diff')} shows the build of each machine"
     if not replaced:
         raise Declined(f"no previous build is known: logctl has not upgraded {', '.join(histories)}", hint)
     if unrelated := [name for name, history in histories.items() if history.installed not in replaced | upgraded_to]:

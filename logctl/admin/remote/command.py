@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.contexts.ssh_connection import SshConnection, loaded_paramiko
 from logctl.admin.remote.events import StreamName
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, DeadlineExceeded, UsageError
 
 if TYPE_CHECKING:
@@ -57,7 +58,7 @@ class RemoteCommand(NamedTuple):
         if not self.arguments or not self.arguments[0]:
             raise UsageError(
                 "no command to run on the nodes was given",
-                "write the command after --: logctl node exec NODE -- uptime",
+                f"write the command after --: {Command('node exec NODE -- uptime').line}",
             )
         if any("\0" in argument for argument in self.arguments):
             raise UsageError("a command argument cannot contain a NUL byte")

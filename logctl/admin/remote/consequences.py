@@ -9,6 +9,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.remote.machine_builds import site_builds
 from logctl.admin.remote.machines import machines_of
+from logctl.common.advice import Command
 
 
 def other_build_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -26,8 +27,8 @@ def other_build_consequences(plan: Plan, session: Session) -> Iterator[Consequen
         others = [host for host in nodes.hosts.values() if host.node_id is not None and host.name not in changed]
         site = site_builds(nodes, others)
     is_rollback = all(step.arguments.get("source") is None for step in plan.steps)
-    state, option = (warning, "--previous") if is_rollback else (note, "--executable FILE")
-    advice = f"`logctl node upgrade --rolling {option}` brings all nodes to one build"
+    state, option = (warning, ["--previous"]) if is_rollback else (note, ["--executable", "FILE"])
+    advice = f"{Command(t'node upgrade --rolling {option}')} brings all nodes to one build"
     for build, names in site.by_build().items():
         if {build.digest} != set(changed.values()):
             message = f"{', '.join(names)} {'stays' if len(names) == 1 else 'stay'} on {build}"

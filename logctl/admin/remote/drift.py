@@ -38,6 +38,7 @@ from logctl.admin.remote.quorum_settings import present_voters, servers_edit
 from logctl.admin.remote.registration import Registrations, taken_id
 from logctl.admin.remote.running_settings import awaiting_restart, read_running_settings
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, survey
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 
 _FROM_CLUSTER: Final = (STATIC_VOTERS, BOOTSTRAP_SERVERS, *REPLICATION)
@@ -79,7 +80,7 @@ def drift_view(session: Session, names: Sequence[str], *, must_be_complete: bool
         if must_be_complete and is_running and not items:
             failures[name] = OperationFailed(
                 f"the node on {name} runs, but its running settings were not compared: {reason}",
-                "check the connection and the login with `logctl cluster health`",
+                f"check the connection and the login with {Command('cluster health')}",
             )
     checked = ", ".join(found.machines)
     matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
@@ -118,7 +119,9 @@ def _compared_with_brokers(
             sentences.append(override.sentence(name, node_id))
     if pending:
         names = ", ".join(dict.fromkeys(pending))
-        sentences.insert(0, f"{names}: a restart is pending for changed settings: run `logctl node restart --rolling`")
+        sentences.insert(
+            0, f"{names}: a restart is pending for changed settings: run {Command('node restart --rolling')}"
+        )
     reason = running.failure or "no answer"
     if silent := [name for name in files if hosts[name].node_id not in running.brokers]:
         session.front_end.note(f"the running settings of {', '.join(silent)} were not compared: {reason}")

@@ -13,6 +13,7 @@ from logctl.admin.remote.interpreters import python_for, python_in
 from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.survey import MachineSurvey
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 
 
@@ -60,7 +61,7 @@ def choose_executable(
                 f"{executable.path} ({executable.build}) is not copied to {name}, because {reason}: the node keeps "
                 f"{builds.installed}"
             )
-            warnings.append(warning("build-kept", message, "change it with `logctl node upgrade`", machine=name))
+            warnings.append(warning("build-kept", message, f"change it with {Command('node upgrade')}", machine=name))
         elif builds.words is None:  # there is no process to restart, and the cluster may be down
             histories[name] = builds.history.changed_to(executable.digest).digests
             new.append(name)
@@ -125,6 +126,6 @@ def _mixed_builds(
         yield warning(
             "mixed-builds",
             f"{', '.join(new)} would get {executable.build}, but the cluster has another build ({builds})",
-            "give the cluster's build with --executable, or run `logctl node upgrade --rolling` afterwards",
+            f"give the cluster's build with --executable, or run {Command('node upgrade --rolling')} afterwards",
             machines=list(new),
         )

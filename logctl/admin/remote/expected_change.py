@@ -28,6 +28,7 @@ from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed
 from logctl.common.system.private_folders import make_private_folder
 
@@ -61,7 +62,7 @@ def expected_changes(session: Session, hosts: Sequence[RemoteHost], subject: Sub
         if not any(old.values()) and all(_tls_listeners(session, host) == [] for host in hosts):
             raise Declined(
                 "the nodes have no TLS listener, and so no certificate to replace",
-                "to install files and restart the nodes, run `logctl node restart --rolling --before COMMAND`",
+                f"to install files and restart the nodes, run {Command('node restart --rolling --before COMMAND')}",
             )
     return {name: ExpectedChange(subject=subject, old=values, is_required=is_required) for name, values in old.items()}
 

@@ -19,6 +19,7 @@ from logctl.admin.remote.scripts import script_text
 from logctl.client.admin.quorum import describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 
 _LISTEN_TIMEOUT_S: Final = 300.0
@@ -68,7 +69,7 @@ def wait_until_listening(
     deadline.renew()
     deadline.extend(_LISTEN_TIMEOUT_S)
     watch, backoff = deadline.at_most(0 if closed else _UNCHECKED_WATCH_S), Backoff()
-    hint = f"read the node's log with `logctl node logs {host.name}`"
+    hint = f"read the node's log with {Command(t'node logs {host.name}')}"
     while True:
         pid, listening = _probe(nodes, host, closed)
         if pid == "0" or pid != first_pid:

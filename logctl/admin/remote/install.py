@@ -69,8 +69,8 @@ from logctl.admin.remote.node_settings import (
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.admin.remote.votes import vote_step
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
-from logctl.common.system import shell_words
 from logctl.local.node_engines import ENGINE_NAMES
 
 KIND: Final = "machine"
@@ -175,7 +175,9 @@ class InstallNodes(NamedTuple):
             after[key] = digest_of(file_bytes(file.text))
         for name in (*settings.edits, *unit.edits):
             if name in _NEED_A_STOP and seen["service"] == "active":
-                hint = f"stop the node first: `logctl node exec {host.name} --sudo -- systemctl stop {host.service}`"
+                hint = (
+                    f"stop the node first: {Command(t'node exec {host.name} --sudo -- systemctl stop {host.service}')}"
+                )
                 raise OperationFailed(f"setting `{name}` cannot be changed while the node on {host.name} runs", hint)
         before: dict[str, Any] = {key: seen[key] for key in _DECIDED if key in after}
         step = self._step(node, before, settings, unit, python)
@@ -268,7 +270,7 @@ class InstallNodes(NamedTuple):
         if refusal and self._flags(node).engine == "apache":
             raise refusal
         if refusal and node.formatting.directories:
-            yield f"{refusal.message}, which would prevent `logctl node switch-engine`: {refusal.hint}"
+            yield f"{refusal.message}, which would prevent `node switch-engine`: {refusal.hint}"
 
     def _kept(self, node: PlannedNode) -> Iterator[str]:
         """Warnings about differences from the inventory that the installation leaves."""
@@ -278,17 +280,20 @@ class InstallNodes(NamedTuple):
                 f"{host.name} keeps running {ENGINE_NAMES[engine]}, though the inventory has `engine: {host.engine}`; "
                 f"to keep {ENGINE_NAMES[engine]}, write `engine: {engine}` and `service: {host.service}` (the node's "
                 f"existing systemd unit) in the inventory; to change to {ENGINE_NAMES[host.engine]}, use "
-                "`logctl node switch-engine`"
+                f"{Command('node switch-engine')}"
             )
         for name, value in (("node.id", str(host.node_id)), ("log.dirs", ",".join(data_directories(host)))):
             if name not in node.edits and node.settings.get(name, value) != value:
                 kept = f"{host.name} keeps {name}={node.settings[name]}"
-                yield f"{kept}, though the inventory gives {value}; change it with `logctl node install --config FILE`"
+                yield (
+                    f"{kept}, though the inventory gives {value}; change it with "
+                    f"{Command('node install --config FILE')}"
+                )
         for name, value in {**host.settings, **node.stated}.items():
             if node.settings.get(name) != value:
                 yield (
                     f"{host.name}: --config or --unset overrides the inventory's setting {name}, until the next "
-                    "`logctl node install`"
+                    "`node install`"
                 )
 
 
@@ -312,8 +317,8 @@ def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[Consequ
         yield warning("node-unprotected", message, machine=host.name)
     if before and "broker" in roles_in(before) and "broker" not in roles_in(node.settings):
         message = (
-            f"node {host.node_id} on {host.name} loses the broker role at its next restart: "
-            f"first move its replicas to other brokers with `logctl node drain {host.node_id}`"
+            f"node {host.node_id} on {host.name} loses the broker role at its next restart: first move its replicas "
+            f"to other brokers with {Command(t'node drain {host.node_id}')}"
         )
         yield warning("broker-role-lost", message, machine=host.name)
     for name in ("default.replication.factor", "min.insync.replicas"):
@@ -322,7 +327,7 @@ def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[Consequ
             yield warning("node-default-falls", message, machine=host.name, setting=name)
     if is_secured(before) and (added := set(host_names(host, node.settings)) - set(host_names(host, before))):
         message = (
-            f"{host.name} needs a certificate for {', '.join(sorted(added))}: run `logctl node renew-certificates`"
+            f"{host.name} needs a certificate for {', '.join(sorted(added))}: run {Command('node renew-certificates')}"
         )
         yield warning("certificate-needed", message, machine=host.name)
 
@@ -331,8 +336,8 @@ def _open_directories(node: PlannedNode) -> Iterator[Consequence]:
     """Yield a warning for each log directory that other users can enter."""
     name = node.host.name
     for path, mode in node.machine.open_among(directories_in(node.settings)).items():
-        chmod = f"logctl node exec {name} --sudo -- chmod 700 {shell_words.quote(path)}"
-        message = f"every user of {name} can enter the log directory {path} (mode {mode}): run `{chmod}`"
+        chmod = Command(t"node exec {name} --sudo -- chmod 700 {path}")
+        message = f"every user of {name} can enter the log directory {path} (mode {mode}): run {chmod}"
         yield warning("node-unprotected", message, machine=name)
 
 
@@ -379,6 +384,6 @@ def _undo(host: RemoteHost, previous: Mapping[str, Any] | None, handover: Mappin
     files = f"the files that {host.name} had before the installation"
     sentence = f"restore {files}, {service} {host.service}"
     if previous["service"] != "active":
-        sentence += ", even if that interrupts clients; `logctl node stop --dry-run` checks that"
+        sentence += ", even if that interrupts clients; `node stop --dry-run` checks that"
     arguments: RestoreArguments = {"node": host.name, "previous": previous, "handover": handover}
     return Undo(restore.name, sentence, arguments, Risk.DISRUPTIVE)

@@ -239,7 +239,7 @@ class _Site:
         missing, installed = missing_protections(settings), self._found.installed()
         if self._is_secured and not is_secured(settings):
             raise UsageError(
-                f"the cluster is secured by `logctl node install --secure`, but the settings of {host.name} "
+                f"the cluster is secured by `node install --secure`, but the settings of {host.name} "
                 "override the keystore or the principal mapping rules that --secure sets",
                 "remove ssl.keystore.location and the principal mapping rules from the node's settings",
             )
@@ -469,7 +469,7 @@ class _Site:
         """Yield the settings that the installation writes and the inventory lacks."""
         is_for_all = len(self._chosen) == len(self._members) > 1
         for advice in inventory_advice(self._given, self._chosen, is_for_all=is_for_all):
-            yield f"`logctl node diff` reports the settings of --config until you {advice}"
+            yield f"`node diff` reports the settings of --config until you {advice}"
         for host in (host for host in self._chosen if host.name in self._new):
             inherited = {name: text for name, text in self._inherited(host).items() if name not in REPLICATION}
             for advice in inventory_advice(inherited, [host], is_for_all=True):

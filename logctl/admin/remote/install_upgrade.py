@@ -14,6 +14,7 @@ from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.executable import LogctlExecutable
 from logctl.admin.remote.programs import ProgramChoice, replacement
 from logctl.admin.remote.services import inventory_nodes
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, Declined, LogctlError
 
 
@@ -34,7 +35,7 @@ def without_upgrade(installation: Operation, reason: str) -> Operation:
     """Return the installation with a warning that running nodes keep their build, which gives the `reason`."""
 
     kept = warning(
-        "not-upgraded", f"running nodes keep their executable: {reason}", "change it with `logctl node upgrade`"
+        "not-upgraded", f"running nodes keep their executable: {reason}", f"change it with {Command('node upgrade')}"
     )
     return SimpleOperation(installation.wants(), lambda snapshot: installation.plan(snapshot).with_consequences([kept]))
 

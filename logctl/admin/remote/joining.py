@@ -14,6 +14,7 @@ from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 
 _JOIN_TIMEOUT_S: Final = 300.0
@@ -74,4 +75,4 @@ def _succeeds(nodes: RemoteNodes, name: str, command: list[str]) -> bool:
 
 
 def _failure(name: str, problem: str) -> OperationFailed:
-    return OperationFailed(f"the node on {name} {problem}", f"read the node's log with `logctl node logs {name}`")
+    return OperationFailed(f"the node on {name} {problem}", f"read the node's log with {Command(t'node logs {name}')}")

@@ -11,6 +11,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.node_settings import Settings, advertised_listeners, broker_listener_names
 from logctl.admin.remote.survey import survey
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined
 from logctl.security.exposure import protocols_of
 
@@ -55,8 +56,8 @@ def with_way_back(session: Session) -> Iterator[None]:
             host = nodes.hosts[name]
             if any(listener.address in words for listener in advertised_listeners(host, settings)):
                 error.hint = (
-                    f"correct {_ENABLED} in the inventory, and run `logctl node install {name}`; the checks of a "
+                    f"correct {_ENABLED} in the inventory, and run {Command(t'node install {name}')}; the checks of a "
                     f"restart need the login, so if the other nodes are in sync, restart {name} with "
-                    f"`logctl node exec {name}{' --sudo' if host.sudo else ''} -- systemctl restart {host.service}`"
+                    f"{Command(t'node exec {name} {["--sudo"] * host.sudo} -- systemctl restart {host.service}')}"
                 )
         raise

@@ -18,6 +18,7 @@ from logctl.admin.remote.machines import query_machines, run_script
 from logctl.admin.remote.node_files import places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES
 
@@ -85,7 +86,7 @@ def builds_of(nodes: RemoteNodes, host: RemoteHost) -> MachineBuilds:
         raise failure
     if host.name not in site.machines:
         message = f"{host.name} has no executable {places_of(host).executable}"
-        raise OperationFailed(message, f"run `logctl node install {host.name} --executable FILE`")
+        raise OperationFailed(message, f"run {Command(t'node install {host.name} --executable FILE')}")
     return site.machines[host.name]
 
 

@@ -44,6 +44,7 @@ from logctl.admin.remote.units import (
     unit_of,
 )
 from logctl.admin.remote.votes import vote_step
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Unreachable
 
 
@@ -159,7 +160,7 @@ class MachineDecommission(NamedTuple):
         return (
             f"{state['unreachable']}; if the machine is lost, delete {host.name} from the inventory once its node is "
             f"removed; if the machine returns, node {host.node_id} registers again: run "
-            f"`logctl node decommission {host.node_id} --drain` to {left_to_do(host)}"
+            f"{Command(t'node decommission {host.node_id} --drain')} to {left_to_do(host)}"
         )
 
     def _warnings(self, snapshot: Snapshot, state: Mapping[str, Any], is_replaced: bool) -> Iterator[Consequence]:
@@ -169,7 +170,7 @@ class MachineDecommission(NamedTuple):
             advice = f"unless the machine answers, this is left to do: {left_to_do(self.host)}"
             yield warning("machine-unreachable", state["unreachable"], advice, machine=self.host.name)
         if not is_replaced:
-            advice = "to keep the number of voters, first install another machine with `logctl node install`"
+            advice = f"to keep the number of voters, first install another machine with {Command('node install')}"
             voters = (snapshot.states[QUORUM] or {})["voters"]
             yield from tolerance(len(voters) - 1, advice)
 

@@ -22,6 +22,7 @@ from logctl.admin.remote.removal import refuse_needed_node
 from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.local.secured_folder import ADMIN
@@ -298,7 +299,7 @@ def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcome
     if data is not None and digest_of(data) != arguments["digest"]:
         raise StalePlan(
             f"the executable {arguments['source']} has changed since the installation was planned",
-            f"run `logctl node install` again to install the changed executable {arguments['source']}",
+            f"run {Command('node install')} again to install the changed executable {arguments['source']}",
         )
     return {} if dry else _install(session, name, data, arguments)
 
@@ -466,7 +467,7 @@ def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcome
     session.deadline.renew()
     sentence = _restored_text(name)
     if (arguments["previous"] or {}).get("service") == "active":
-        sentence += f"; the node keeps the settings that it started with until `logctl node restart {name}`"
+        sentence += f"; the node keeps the settings that it started with until `node restart {name}`"
     return _outcome(name, sentence)
 
 

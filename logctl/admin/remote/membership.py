@@ -27,6 +27,7 @@ from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, STATIC_VOTERS, 
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire.primitives import uuid_text
 
@@ -68,7 +69,7 @@ class Membership(NamedTuple):
     def check_roles(self, host: RemoteHost, roles: Sequence[str]) -> None:
         """Raises OperationFailed for roles that do not fit the quorum."""
         if host.node_id in self.voters and "controller" not in roles:
-            removal = f"first remove the node from the voters: `logctl cluster quorum-remove {host.node_id}`"
+            removal = f"first remove the node from the voters: {Command(t'cluster quorum-remove {host.node_id}')}"
             raise OperationFailed(
                 f"node {host.node_id} is a quorum voter, but would be installed on {host.name} "
                 "without the role controller",
@@ -78,7 +79,7 @@ class Membership(NamedTuple):
             raise OperationFailed(
                 f"{host.name} cannot have the role controller: the quorum is static (kraft.version 0), and "
                 f"{STATIC_VOTERS} does not list the node",
-                "give the node `roles: [broker]`, or run `logctl cluster feature-upgrade kraft.version=1` first",
+                f"give the node `roles: [broker]`, or run {Command('cluster feature-upgrade kraft.version=1')} first",
             )
 
     def refuse_running_id(self, host: RemoteHost) -> None:

@@ -9,6 +9,7 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.install import PlannedNode
 from logctl.admin.remote.membership import Membership
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, advertised_listeners, controller_listener, roles_in
+from logctl.common.advice import Command
 
 
 def moved_id_warnings(
@@ -44,7 +45,7 @@ def moved_controller_warnings(nodes: Sequence[PlannedNode], members: Sequence[Re
     if moved:
         yield (
             f"the controller address of {', '.join(moved)} changes, but {BOOTSTRAP_SERVERS} keeps the present "
-            f"addresses: after the restart, run `logctl node install {' '.join(host.name for host in members)}` again"
+            f"addresses: after the restart, run {Command(t'node install {[host.name for host in members]}')} again"
         )
 
 

@@ -19,8 +19,8 @@ from logctl.admin.remote.node_settings import (
     tls_listeners,
 )
 from logctl.admin.remote.survey import MachineSurvey
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, UsageError
-from logctl.common.system import shell_words
 from logctl.local.setting_checks import check_setting_for
 
 
@@ -64,7 +64,7 @@ def uncertified(host: RemoteHost, machine: MachineSurvey) -> Declined | None:
         return None
     return Declined(
         f"the certificate of {host.name} is not valid for {', '.join(missing)}, which its settings file advertises",
-        f"run `logctl node renew-certificates {host.name}` before the node restarts",
+        f"run {Command(t'node renew-certificates {host.name}')} before the node restarts",
     )
 
 
@@ -88,9 +88,8 @@ def lost_and_found(host: RemoteHost, machine: MachineSurvey, settings: Mapping[s
         return None
     return Declined(
         f"Apache Kafka cannot start on {host.name} while a log directory contains {' and '.join(paths)}",
-        f"remove the folder if it is empty, with `logctl node exec {host.name} --sudo -- rmdir "
-        f"{shell_words.join(paths)}`; "
-        "for a new node, name a subfolder of the mount point in `directories`",
+        f"remove the folder if it is empty, with {Command(t'node exec {host.name} --sudo -- rmdir {[*paths]}')}; for "
+        "a new node, name a subfolder of the mount point in `directories`",
     )
 
 

@@ -51,6 +51,7 @@ from logctl.admin.remote.survey import survey_of
 from logctl.client.admin.builds import peer_versions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.common.releases import PREVIOUS_RELEASE, refuse_old_peers, release_of
@@ -117,10 +118,10 @@ def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
     text = node_texts(nodes, host, Deadline(_QUERY_S)).get(path, "")
     if "ExecStart" not in unit_entries(text):
         raise OperationFailed(
-            f"{host.name} has no systemd unit {path} that was written by `logctl node install`",
-            f"if the machine was wiped, run `logctl node install {host.name}`, or delete {host.name} from the "
-            "inventory; for nodes that were installed otherwise, use `logctl node restart --rolling --before COMMAND` "
-            "with a COMMAND that installs the new software",
+            f"{host.name} has no systemd unit {path} that was written by `node install`",
+            f"if the machine was wiped, run {Command(t'node install {host.name}')}, or delete {host.name} from the "
+            "inventory; for nodes that were installed otherwise, use "
+            f"{Command('node restart --rolling --before COMMAND')} with a COMMAND that installs the new software",
         )
     return text
 
@@ -144,7 +145,7 @@ def _refuse_unreadable(cluster: Cluster, build: ExecutableBuild) -> None:
             raise Declined(
                 f"{build} cannot read the cluster's data: {feature.name} is at level {feature.level}, "
                 f"but that build supports at most {highest}",
-                "choose a newer build, or lower the level with `logctl cluster feature-downgrade`; "
+                f"choose a newer build, or lower the level with {Command('cluster feature-downgrade')}; "
                 "metadata.version cannot be lowered",
             )
 
@@ -220,8 +221,8 @@ class ProgramChoice(NamedTuple):
                 raise UsageError(f"{host.name} would run Apache Kafka, but --kafka-home was not given", hint)
         if self.kafka_home is not None and flags.engine != "apache":
             hint = (
-                "with --kafka-home, name only nodes that run Apache Kafka; "
-                "`logctl node switch-engine` changes a node's broker engine"
+                f"with --kafka-home, name only nodes that run Apache Kafka; {Command('node switch-engine')} changes a "
+                "node's broker engine"
             )
             raise UsageError(f"--kafka-home does not apply to {host.name}, which runs logctl's own broker", hint)
         return NodeProgram(digest, flags._replace(kafka_home=self.kafka_home or flags.kafka_home))
@@ -431,11 +432,11 @@ def replace_program(session: Session, arguments: ReplaceArguments, dry: bool) ->
     try:
         data = None if source is None else read_file(source, ARTIFACT_MAX_BYTES)
     except OSError as error:
-        hint = "check that the new executable exists and is readable, and run `logctl node upgrade` again"
+        hint = f"check that the new executable exists and is readable, and run {Command('node upgrade')} again"
         raise UsageError(f"the new executable {source} cannot be read: {error.strerror}", hint) from None
     if data is not None and digest_of(data) != wanted.executable:
         message = f"the new executable {source} has changed since the upgrade was planned"
-        raise StalePlan(message, f"run `logctl node upgrade` again to upgrade to the changed executable {source}")
+        raise StalePlan(message, f"run {Command('node upgrade')} again to upgrade to the changed executable {source}")
     if not dry:
         return _replacing(session, wanted, data, arguments)
     if "previous" not in arguments:  # an undo, which `replacement` has not checked

@@ -30,6 +30,7 @@ from logctl.admin.remote.services import host_named
 from logctl.admin.remote.survey import SiteSurvey, survey, survey_of
 from logctl.admin.remote.units import uncounted
 from logctl.client.admin.quorum import describe_quorum
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 
 ROLE_SETTINGS: Final = ("process.roles", "listeners", "advertised.listeners", "listener.security.protocol.map")
@@ -121,7 +122,7 @@ class QuorumSite(NamedTuple):
         warnings = (
             warning(
                 "machine-unreachable",
-                f"{BOOTSTRAP_SERVERS} on {name} keeps the old voters until `logctl node install {name}`: "
+                f"{BOOTSTRAP_SERVERS} on {name} keeps the old voters until {Command(t'node install {name}')}: "
                 f"{error.message}",
                 machine=name,
             )

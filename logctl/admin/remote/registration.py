@@ -19,6 +19,7 @@ from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.survey import MachineSurvey, survey_of
 from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.connection.link import Address
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 
 _ANSWER_S: Final = 10.0
@@ -80,8 +81,8 @@ def taken_id(host: RemoteHost, address: str) -> OperationFailed:
     """Return the failure for a node that runs at `address`, and not on its machine."""
     return OperationFailed(
         f"another machine runs node {host.node_id}, at {address}, so {host.name} is not part of the cluster",
-        f"stop and disable the node's systemd unit on that machine, then run `logctl node start {host.name}`; "
-        f"if that machine is the right one, correct the entry {host.name} in the inventory",
+        f"stop and disable the node's systemd unit on that machine, then run {Command(t'node start {host.name}')}; if "
+        f"that machine is the right one, correct the entry {host.name} in the inventory",
     )
 
 

@@ -19,6 +19,7 @@ from logctl.admin.nodes.voters import ALIVE_MS
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable
 
 UNINSTALL: Final = "machine.uninstall"
@@ -47,7 +48,7 @@ class _Members(NamedTuple):
         if holds:
             raise Declined(
                 f"{refused} from the running cluster: it has {' and '.join(holds)}",
-                f"run `logctl node decommission {node_id} --drain` first",
+                f"run {Command(t'node decommission {node_id} --drain')} first",
             )
         if isinstance(self.quorum, LogctlError):
             hint = (

@@ -42,6 +42,7 @@ from logctl.admin.remote.services import host_named, inventory_nodes, service_ru
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, refuse_other_service, survey, survey_of
 from logctl.client.deadline import Backoff, Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 _KIND: Final = "certificate"
@@ -102,7 +103,7 @@ class RenewalRequest(NamedTuple):
             return services_restart(inventory_nodes(session, names, self.options))
         except (Unreachable, DeadlineExceeded, AccessDenied) as error:
             error.hint = (
-                "if the nodes' certificates have expired, run `logctl node renew-certificates --no-restart`, "
+                f"if the nodes' certificates have expired, run {Command('node renew-certificates --no-restart')}, "
                 "then restart each node's systemd unit"
             )
             raise
@@ -111,10 +112,10 @@ class RenewalRequest(NamedTuple):
 def _refuse_unsecured(machines: Mapping[str, MachineSurvey]) -> None:
     hint = "for certificates that logctl did not issue, use the playbook rotate-tls-certificates"
     if not machines:
-        raise OperationFailed("no machine of the inventory has a node installed with `logctl node install`", hint)
+        raise OperationFailed("no machine of the inventory has a node installed with `node install`", hint)
     for name, machine in machines.items():
         if not is_secured(machine.settings):
-            raise OperationFailed(f"machine {name} has no node installed with `logctl node install --secure`", hint)
+            raise OperationFailed(f"machine {name} has no node installed with `node install --secure`", hint)
 
 
 class _RenewedNode(NamedTuple):
@@ -256,8 +257,8 @@ def verify(session: Session, arguments: VerifyArguments, dry: bool) -> Outcomes:
                 subject = f"listener {names} does" if len(outdated) == 1 else f"listeners {names} do"
                 raise OperationFailed(
                     f"{host.name} has a new certificate, but {subject} not present it",
-                    f"read the node's log with `logctl node logs {host.name}`; "
-                    f"`logctl node restart {host.name}` loads the new certificate",
+                    f"read the node's log with {Command(t'node logs {host.name}')}; "
+                    f"{Command(t'node restart {host.name}')} loads the new certificate",
                 )
             backoff.pause(session.deadline)
     session.deadline.renew()

@@ -10,6 +10,7 @@ from logctl.admin.nodes.engine_switch import SwitchLocalNodes
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.nodes.stored_settings import Edits, RestartWithSettings
+from logctl.common.advice import Command
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.local.jvm.jdk import heap_size
@@ -76,7 +77,7 @@ class RollingRestart(NamedTuple):
         if self.edits:
             raise UsageError(
                 "-c and --unset apply only to the nodes of a data folder",
-                "for machines, change `settings` in the context's `nodes` list, and run `logctl node install`",
+                f"for machines, change `settings` in the context's `nodes` list, and run {Command('node install')}",
             )
         from logctl.admin.remote.expected_change import expected_changes
         from logctl.admin.remote.services import services_restart

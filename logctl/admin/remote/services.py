@@ -38,6 +38,7 @@ from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.registration import on_own_machine
 from logctl.admin.remote.survey import decommissioned, not_installed, survey
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 
 _KIND: Final = "service"
@@ -62,8 +63,9 @@ def service_run(nodes: RemoteNodes, host: RemoteHost) -> str:
     if "MainPID" not in values or values.get("LoadState") == "not-found":
         raise OperationFailed(
             f"{host.name}: systemd has no service {host.service}",
-            f"if the machine has no complete installation, run `logctl node install {host.name} --executable FILE`; "
-            "if the node's systemd unit has another name, set `service` in the node's inventory entry to that name",
+            "if the machine has no complete installation, run "
+            f"{Command(t'node install {host.name} --executable FILE')}; if the node's systemd unit has another name, "
+            "set `service` in the node's inventory entry to that name",
         )
     return "" if values["MainPID"] == "0" else f"{values['MainPID']}-{values.get('InvocationID', '')}"
 
@@ -104,7 +106,7 @@ class RemoteService:
         message = f"{self.host.name}: systemd unit {self.host.service} {problem} after its restart"
         return OperationFailed(
             with_fatal_line(message, self.nodes, self.host),
-            f"no further node was stopped; read the node's log with `logctl node logs {self.host.name}`",
+            f"no further node was stopped; read the node's log with {Command(t'node logs {self.host.name}')}",
         )
 
 

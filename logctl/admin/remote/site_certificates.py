@@ -34,7 +34,7 @@ def site_certificates(context: Context, ask: Callable[[str], str]) -> View:
             except LogctlError as error:
                 failures[host.name] = error
     view = LISTED.view(sorted(rows, key=lambda row: row["expires"]), failures)
-    return view._replace(empty=f"no certificate of `logctl node install --secure` was found for context {context.name}")
+    return view._replace(empty=f"no certificate of `node install --secure` was found for context {context.name}")
 
 
 def _of_machine(nodes: RemoteNodes, host: RemoteHost) -> list[ListedCertificate]:

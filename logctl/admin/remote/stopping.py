@@ -29,6 +29,7 @@ from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.services import host_named, service_run
 from logctl.admin.remote.units import StartUnitsArguments, UnitArguments, service_state, start_units, uncounted, unit_of
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed, Unreachable, UsageError
 
 
@@ -51,7 +52,7 @@ class StopRequest(NamedTuple):
         if not listed:
             raise UsageError(
                 "the context lists no machines with a node_id",
-                "use -C to name a context with an inventory; stop local nodes with `logctl node stop ID --data DIR`",
+                "use -C to name a context with an inventory; stop local nodes with `node stop ID --data DIR`",
             )
         hosts = [listed[name] for name in select(listed, self.nodes)]
         with uncounted(session.deadline), machines_of(session) as nodes:
@@ -121,7 +122,7 @@ def stop_unit(session: Session, arguments: StopUnitArguments, dry: bool) -> Outc
             wait_until_safe(session.cluster, node_id, session.deadline, "is stopped")
         last_event(nodes.service([name], "stop", timeout_s=max(NODE_TIMEOUT_S, session.timeout_s)))
         if service_run(nodes, host):
-            hint = f"read the node's log with `logctl node logs {name}`"
+            hint = f"read the node's log with {Command(t'node logs {name}')}"
             raise OperationFailed(f"{name}: systemd unit {host.service} still has a process after its stop", hint)
     session.deadline.renew()
     return explained(unit_of(name), f"stopped node {node_id} on {name}")

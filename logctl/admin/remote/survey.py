@@ -11,6 +11,7 @@ from logctl.admin.remote.machines import query_machines
 from logctl.admin.remote.node_files import data_directories, directories_in, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 
 
@@ -112,7 +113,7 @@ def decommissioned(host: RemoteHost) -> OperationFailed:
     """Return the refusal of a command that needs the node on a decommissioned machine."""
     return OperationFailed(
         f"node {host.node_id} on {host.name} was decommissioned",
-        f"install the machine again with `logctl node install {host.name}`, or remove it from the inventory",
+        f"install the machine again with {Command(t'node install {host.name}')}, or remove it from the inventory",
     )
 
 
@@ -120,7 +121,7 @@ def not_installed(host: RemoteHost) -> OperationFailed:
     """Return the refusal of a command that needs the node on an empty machine."""
     return OperationFailed(
         f"nothing is installed on {host.name}: {places_of(host).home} has no node, and no log directory has data",
-        f"install the machine with `logctl node install {host.name}`, or delete {host.name} from the inventory",
+        f"install the machine with {Command(t'node install {host.name}')}, or delete {host.name} from the inventory",
     )
 
 

@@ -30,6 +30,7 @@ from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import host_named, service_run
 from logctl.admin.remote.survey import MachineSurvey, decommissioned, not_installed, refuse_other_service, survey_of
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
 OUT_OF_USE: Final = {"running": False, "enabled": False, "in_use": False}
@@ -181,7 +182,7 @@ def _start(session: Session, nodes: RemoteNodes, host: RemoteHost) -> bool:
 
 
 def _wait_until_joined(session: Session, nodes: RemoteNodes, host: RemoteHost, is_broker: bool) -> None:
-    run, log = service_run(nodes, host), f"read the node's log with `logctl node logs {host.name}`"
+    run, log = service_run(nodes, host), f"read the node's log with {Command(t'node logs {host.name}')}"
     while True:
         with suppress(DeadlineExceeded):
             wait_until_in(
@@ -222,7 +223,7 @@ def _leaving_machine(session: Session, arguments: UnitArguments) -> Iterator[tup
             raise OperationFailed(
                 f"left to do: {left_to_do(host)} ({error.message})",
                 f"node {host.node_id} registers again if its unit starts: once {host.name} answers, run "
-                f"`logctl node decommission {host.node_id} --drain`",
+                f"{Command(t'node decommission {host.node_id} --drain')}",
             ) from error
 
 

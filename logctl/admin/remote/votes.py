@@ -23,6 +23,7 @@ from logctl.admin.remote.survey import survey_of
 from logctl.client.admin.quorum import describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 
 _KIND: Final = "vote"
@@ -79,7 +80,7 @@ def add_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     if voter["directory_id"] is None:
         raise OperationFailed(
             f"{name} cannot become a quorum voter: its log directories are not formatted",
-            f"run `logctl node stop {name}`, and repeat `logctl node install`",
+            f"run {Command(t'node stop {name}')}, and repeat {Command('node install')}",
         )
     deadline.renew()
     backoff = Backoff()
@@ -100,7 +101,7 @@ def _raise_refusal(name: str, outcomes: Mapping[Resource, LogctlError | None]) -
     for error in filter(None, outcomes.values()):
         hint = (
             f"the node on {name} must run as a controller: restart the node if its roles have changed, and repeat "
-            "`logctl node install`"
+            f"{Command('node install')}"
         )
         raise OperationFailed(error.message, hint)
 

@@ -19,6 +19,7 @@ from logctl.client.description import description_of
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unsupported
 from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked, is_sealed
 from logctl.wire.special_timestamps import LATEST
@@ -154,7 +155,7 @@ def await_last_records(cluster: Cluster, topic: Topic, deadline: Deadline) -> No
 
     if not any(is_quiet() for _ in range(_SILENT_ROUNDS)):
         cluster.warn_operator(f"waiting up to {patience.timeout_s:.0f} s for open transactions in topic {topic.name}")
-        hint = "`logctl txn list` shows the open transactions; repeat the command when they have ended"
+        hint = f"{Command('txn list')} shows the open transactions; repeat the command when they have ended"
         wait_for(is_quiet, f"the transactions in topic {topic.name} did not end", patience, hint)
 
 

@@ -18,6 +18,7 @@ from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
 from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire.access_control import ANY, AclOperation, AclPermission
 
@@ -81,7 +82,7 @@ def check_may_lift(cluster: Cluster, topic: str, deadline: Deadline) -> None:
         raise AccessDenied(
             f"you may not remove the temporary ACLs of an unfinished restore, which deny {join_names(principals, 10)} "
             f"to write to topic {topic}",
-            f"{ask} `{find('acl', 'revoke').command_line(denials)}`, and then repeat your command",
+            f"{ask} {find('acl', 'revoke').advised(denials)}, and then repeat your command",
         )
     if has_cluster_right(cluster, AclOperation.DESCRIBE, deadline):
         return
@@ -89,7 +90,7 @@ def check_may_lift(cluster: Cluster, topic: str, deadline: Deadline) -> None:
         raise AccessDenied(
             f"you may not write to topic {topic}, probably because of the temporary ACLs of an unfinished restore, "
             "which you may neither see nor remove",
-            f"{ask} your command, or the `logctl acl revoke` that `logctl cluster health` shows to that user",
+            f"{ask} your command, or the {Command('acl revoke')} that {Command('cluster health')} shows to that user",
         )
 
 

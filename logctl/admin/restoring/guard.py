@@ -53,6 +53,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, Unsupported
 from logctl.wire.access_control import AclOperation
 from logctl.wire.special_timestamps import LATEST
@@ -208,7 +209,7 @@ class RestoreGuard:
         if self.is_closed:
             state = (
                 f"topic {self._name} stays closed to producers until its restore is finished; "
-                "`logctl cluster health` shows how to give up and reopen the topic"
+                f"{Command('cluster health')} shows how to give up and reopen the topic"
             )
             error.hint = f"{error.hint}; {state}" if error.hint else state
         return error

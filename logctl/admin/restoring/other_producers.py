@@ -10,6 +10,7 @@ from logctl.client.consuming.span_reader import PartitionUnreadable
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 from logctl.wire.records import read_header
 from logctl.wire.special_timestamps import LATEST
@@ -52,7 +53,7 @@ def refuse_records(cluster: Cluster, place: TopicPartition, span: tuple[int, int
     if next(producers_between(cluster, place, span, deadline), None) is not None:
         raise OtherProducer(
             f"another producer writes to partition {place[1]} of topic {place[0]}, from offset {span[0]} on",
-            f"stop the producers of the topic (`logctl txn producers --topic {place[0]}` lists the idempotent "
+            f"stop the producers of the topic ({Command(t'txn producers --topic {place[0]}')} lists the idempotent "
             "producers), or restore into a new topic with --as NAME",
         )
 

@@ -15,6 +15,7 @@ from logctl.client.consuming.read_errors import partition_text
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.closed_topics import MARKER_SETTING
 from logctl.wire.records import LOG_APPEND_TIME, BatchHeader, read_header
@@ -29,7 +30,7 @@ class RecordsAltered(OperationFailed):
     """The topic has lost or changed restored records, so the restore cannot be continued."""
 
     def __init__(self, topic: str, message: str) -> None:
-        super().__init__(message, f"run `logctl topic delete {topic}`, and restore the topic again")
+        super().__init__(message, f"run {Command(t'topic delete {topic}')}, and restore the topic again")
 
 
 def effective_settings(cluster: Cluster, name: str, deadline: Deadline) -> dict[str, str]:

@@ -15,8 +15,8 @@ from logctl.client.deadline import Deadline, wait_for
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.producing.transaction_requests import NO_IDENTITY, VERSION_1, TransactionRequests, protocol_of
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
-from logctl.common.system import shell_words
 from logctl.wire.special_timestamps import LATEST
 
 _PREFIX: Final = "logctl-restore-"
@@ -45,13 +45,12 @@ def left_transaction_error(place: TopicPartition, principal: str | None) -> Acce
     the transaction's id either, so the error cannot be sure whose transaction is open."""
     topic, number = place
     name = _PREFIX + topic
-    grant = ["logctl", "acl", "grant", "--principal", principal or "User:NAME", "--transactional-id", name]
+    grant = Command(t"acl grant --principal {principal or 'User:NAME'} --transactional-id {name} --operation write")
     return AccessDenied(
         f"partition {number} of topic {topic} has an open transaction, probably of the stopped restore, and you need "
         f"write on the transactional id {name} to end that transaction",
-        f"ask an administrator to run `{shell_words.join([*grant, '--operation', 'write'])}` or "
-        f"`logctl txn terminate {name}`, or wait up to {_LONG_TIMEOUT_MS // 60_000} minutes until the brokers abort "
-        "the transaction; then repeat your command",
+        f"ask an administrator to run {grant} or {Command(t'txn terminate {name}')}, or wait up to "
+        f"{_LONG_TIMEOUT_MS // 60_000} minutes until the brokers abort the transaction; then repeat your command",
     )
 
 

@@ -34,6 +34,7 @@ from logctl.client.producing.batch_sender import (
 from logctl.client.producing.lanes import record_bytes
 from logctl.client.producing.producer import new_producer_id
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors, records
 from logctl.wire.closed_topics import RESTORE_EPOCH
@@ -231,6 +232,6 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         if remedy := remedies.get(refused.code):
             hint = (
                 f"the topic needs {remedy}: repeat `backup restore` with --config NAME=VALUE, or `tier restore` after "
-                "`logctl config set`"
+                f"{Command('config set')}"
             )
         return refusal(self._where, refused.code, refused.message, hint)

@@ -26,6 +26,7 @@ from logctl.admin.topics.tier_status import described_tiers
 from logctl.client.admin.storage import repair_segment
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, PartialFailure
 from logctl.tier.location import url_of
 from logctl.tier.segment import RemotePartition, RemoteSegment
@@ -36,7 +37,7 @@ _RESOURCE: Final = Resource("objects", "in remote storage")
 _LINES_SHOWN: Final = 20
 _NO_COPY_HINT: Final = (
     "start any stopped broker that has the partition, and repeat the command; otherwise restore the objects from a "
-    "backup, or give up their records with `logctl topic trim`"
+    "backup, or give up their records with `topic trim`"
 )
 _FAILED_HINT: Final = "remove the causes named above, such as a full store or a stopped broker, and repeat the command"
 
@@ -82,7 +83,7 @@ class RepairRequest(NamedTuple):
         left += [f"{name} was not checked: {error.message}" for name, error in verifier.failures.items()]
         if not any(one.holders for one in faulty) and (faulty or left):
             lines = [*map(_line, faulty), *left]
-            hint = _NO_COPY_HINT if faulty else "`logctl tier verify` lists all findings"
+            hint = _NO_COPY_HINT if faulty else f"{Command('tier verify')} lists all findings"
             raise OperationFailed(f"nothing can be repaired: {'; '.join(_shown(lines))}", hint)
         checked = sum(row["segments"] for row in rows)
         return ReadyPlan(_plan(self._replace(url=url_of(url)), store.url, checked, faulty, left))

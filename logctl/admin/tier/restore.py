@@ -30,6 +30,7 @@ from logctl.admin.tier.store_contents import replaced_text, segment_name
 from logctl.admin.topics.changes import CreateTopic, CreateTopicArguments
 from logctl.client.names import check_name, near_names
 from logctl.client.positions import ranges
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.tier.location import url_of
 from logctl.tier.objects import topic_folder, topic_of_folder
@@ -62,7 +63,7 @@ class RestoreRequest(NamedTuple):
             raise UsageError(
                 f"a restore needs {setting} on its target topic {self.create.name}: "
                 "with another value the cluster could delete or change restored records",
-                "change the setting after the restore with `logctl config set`",
+                f"change the setting after the restore with {Command('config set')}",
             )
 
     def resolve(self, session: Session) -> RestoreTopic:
@@ -131,7 +132,7 @@ class RestoreRequest(NamedTuple):
     def _folder(self, store: ObjectStore) -> str:
         stored = [found for found in map(topic_of_folder, store.folders()) if found is not None]
         ids = {uuid_text(topic_id): topic_id for name, topic_id in stored if name == self.topic}
-        hint = "list the remote store's topics with `logctl tier list --tier URL`"
+        hint = f"list the remote store's topics with {Command('tier list --tier URL')}"
         if not ids:
             near = near_names(self.topic, sorted({name for name, _ in stored}))
             hint = f"did you mean the topic {near[0]}?" if near else hint

@@ -9,6 +9,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.tier.restore_listing import STORED_TOPICS, TopicInStore
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.store_contents import in_parallel, segment_name
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.tier import objects
 from logctl.tier.store import ObjectStore
@@ -25,7 +26,7 @@ class UnnamedRestore(NamedTuple):
         return stored_topics(open_named_store(self.url, self.store_settings))
 
     def check(self) -> NoReturn:
-        raise UsageError("no topic was named", "list the remote store's topics with `logctl tier list --tier URL`")
+        raise UsageError("no topic was named", f"list the remote store's topics with {Command('tier list --tier URL')}")
 
     def resolve(self, session: object) -> NoReturn:
         self.check()

@@ -19,6 +19,7 @@ from logctl.admin.tier.listing import (
 )
 from logctl.admin.topics.tier_status import TierProblem, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 
 _WARNINGS_SHOWN: Final = 10
@@ -32,7 +33,7 @@ def status_view(session: Session, topics: Sequence[str], *, partitions: bool) ->
     failures = {**(chosen.failures if chosen else {}), **status.failures}
     for name in selection.exact():
         if name not in status.topics and name not in failures:
-            hint = f"run `logctl tier enable {name}` to keep its older records in remote storage"
+            hint = f"run {Command(t'tier enable {name}')} to keep its older records in remote storage"
             failures[name] = OperationFailed(f"topic {name} does not use tiered storage", hint)
     if not status.topics and (named := [name for name in selection.exact() if name in failures]):
         raise failures[named[0]]

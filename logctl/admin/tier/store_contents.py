@@ -229,8 +229,8 @@ def replaced_text(segments: Sequence[RemoteSegment]) -> str:
     """Of what `replaced` has returned for one partition."""
     last, first = segments[-1], min(one.start_offset for one in segments)
     return (
-        f"partition {last.partition.partition} of topic {last.partition.topic} "
-        f"has {counted(len(segments), 'segment')} "
-        f"within offsets {first} to {max(one.end_offset for one in segments) - 1} whose records a later leader has "
-        f"replaced; `logctl tier restore` selects them with --up-to-segment {objects.key_of(last, '')}"
+        f"partition {last.partition.partition} of topic {last.partition.topic} has "
+        f"{counted(len(segments), 'segment')} within offsets {first} to {max(one.end_offset for one in segments) - 1} "
+        f"whose records a later leader has replaced; `tier restore` selects them with --up-to-segment "
+        f"{objects.key_of(last, '')}"
     )

@@ -18,6 +18,7 @@ from logctl.admin.tier.undo import TOTAL_LIMITS
 from logctl.admin.topics.tier_status import COPY_DISABLE, topic_tier
 from logctl.client.admin.configs import Entity
 from logctl.client.names import TEAM_TOPICS, check_name, unknown_topics
+from logctl.common.advice import Command
 from logctl.common.amounts import size_bytes
 from logctl.common.durations import span_ms
 from logctl.common.errors import OperationFailed, UsageError
@@ -136,7 +137,8 @@ class EnableTier(NamedTuple):
         if "compact" in entries_of(settings.values.get("cleanup.policy") or ""):
             raise OperationFailed(
                 f"topic {self.topic} is compacted, and a compacted topic cannot use tiered storage",
-                f"if the topic needs no compaction, run `logctl config set --topic {self.topic} cleanup.policy=delete`",
+                "if the topic needs no compaction, run "
+                f"{Command(t'config set --topic {self.topic} cleanup.policy=delete')}",
             )
         if without := (snapshot.states.get(STORES) or {}).get("without"):
             names = join_names([str(node) for node in without], _BROKERS_SHOWN)

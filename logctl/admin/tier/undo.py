@@ -9,6 +9,7 @@ from typing import Final
 from logctl.admin.changes.consequence import not_undone
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.common.advice import Command
 
 CONFIGURE: Final = "tier.configure"
 TOTAL_LIMITS: Final = ("retention.ms", "retention.bytes")
@@ -33,8 +34,8 @@ def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
             if _limit(wanted[name]) < _limit(before["configs"][name]):
                 warnings.append(
                     f"not undone: {name} of topic {resource.name} keeps its value, because restoring the previous, "
-                    "lower limit would delete records; to lower the limit anyway, "
-                    f"run `logctl config set --topic {resource.name} {name}={wanted[name]}`"
+                    "lower limit would delete records; to lower the limit anyway, run "
+                    f"{Command(t'config set --topic {resource.name} {name}={wanted[name]}')}"
                 )
                 wanted[name] = before["configs"][name]
                 del edits[name]

@@ -37,6 +37,7 @@ from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
 from logctl.admin.topics.tier_metadata import MetadataFollower
 from logctl.client.names import unknown_topics
 from logctl.client.positions import list_offsets
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.common.patterns import matches, matching, refuse_regexes, report_patterns
 from logctl.tier import objects
@@ -184,7 +185,7 @@ class TierVerifier:
             problem = error.message
         if problem:
             message = f"not all offsets of topic {topic.name} were compared with its remote segments: {problem}"
-            check.error = OperationFailed(message, "run `logctl cluster health` to check brokers and partitions")
+            check.error = OperationFailed(message, f"run {Command('cluster health')} to check brokers and partitions")
         return {number: offset for (_, number), offset in found.items()}
 
     # -- the store -----------------------------------------------------------------------------------------------------
@@ -371,5 +372,5 @@ def _refuse_unmatched(
                 raise unknown_topics([pattern], existing)
             raise OperationFailed(
                 f"{pattern} matches no topic that uses tiered storage or has remote segments",
-                "run `logctl tier status` to list the topics that use tiered storage",
+                f"run {Command('tier status')} to list the topics that use tiered storage",
             )

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import class_properties, client_properties, connected
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -60,8 +61,8 @@ def run(given: GivenOptions) -> int:
     reader, options = _reader(given), produce_options(given)
     if "transactional.id" in client_properties(given):
         raise ScriptFailure(
-            "transactional.id: the console producer does not support transactions; use `logctl record produce "
-            "--transactional-id`",
+            "transactional.id: the console producer does not support transactions; use "
+            f"{Command('record produce --transactional-id ID')}",
             "java.lang.IllegalStateException",
         )
     with connected(given, own=("acks", "compression.type")) as session:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.cli.apache import console_consumer
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import client_properties, connected
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 
 if TYPE_CHECKING:
@@ -56,7 +58,8 @@ def run(given: GivenOptions) -> int:
     given.announce_older_names(console_consumer.OLDER_NAME, _LATER_NAMES)
     group = console_consumer.group_of(given) or "console-share-consumer"
     for name in sorted(_OF_THE_GROUP.keys() & client_properties(given).keys()):
-        hint = f"set {_OF_THE_GROUP[name]} on the group: `logctl config set --group GROUP {_OF_THE_GROUP[name]}=VALUE`"
+        setting, cluster = _OF_THE_GROUP[name], ClusterTarget(given.text("bootstrap-server"))
+        hint = f"set {setting} on the group: {Command(t'config set --group GROUP {setting}=VALUE', cluster)}"
         raise Misused(f"{name} cannot be set when using a share group.", hint, with_options=False)
     writer = console_consumer.record_writer(given, ())
     with connected(given, own=("group.id",)) as session:

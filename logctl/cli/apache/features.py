@@ -20,7 +20,7 @@ OPTIONS = """
 --feature <String>               A feature and its level, such as group.version=1. May be repeated.
 --help, -h                       Show this help.
 --metadata <String>              Level of metadata.version to set (deprecated).
---node-id <Integer>              Not supported: `logctl node describe` shows a node's supported feature levels.
+--node-id <Integer>              Not supported: logctl's `node describe` shows a node's supported feature levels.
 --release-version <String>       Use the feature levels of this Apache Kafka release, such as 4.3.
 --unsafe                         With downgrade and disable: proceed even if metadata is lost.
 --version                        Show the version.

@@ -29,7 +29,7 @@ OPTIONS = """
 --human-readable                        With --replication: show ages instead of timestamps.
 --replication                           With describe: show each node's metadata offset and lag.
 --status                                With describe: show the quorum's leader, voters and observers.
---unregister                            Not supported: `logctl node decommission` unregisters a node.
+--unregister                            Not supported: logctl's `node decommission` unregisters a node.
 --version                               Show the version.
 """
 COMMANDS: Final = {

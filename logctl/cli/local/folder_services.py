@@ -85,8 +85,8 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
         start_all(FOREGROUND_TIMEOUT_S)
         if _processes(folder) - earlier:
             note(
-                "press Ctrl-C to stop the nodes and services that this command started; "
-                "`logctl node logs` and `logctl service logs` show their logs"
+                "press Ctrl-C to stop the nodes and services that this command started; `node logs` and "
+                "`logctl service logs` show their logs"
             )
         while _processes(folder) - earlier:
             time.sleep(_POLL_S)

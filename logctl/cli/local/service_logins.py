@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.cli.shell.output import note, warn
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.metrics_listener import METRICS_USER, PASSWORD_SETTING, SETTING
 from logctl.local import folder_logins, local_nodes, start_options
@@ -27,7 +28,7 @@ def check_logins(folder: Path, kinds: Collection[str], *, secure: bool) -> None:
     if not is_secured(folder) and local_nodes.nodes_in(folder) and not admin_properties(folder).exists():
         raise UsageError(
             f"--service-logins needs a secured cluster, and the nodes of {folder} were started without --secure",
-            "start with --secure and a new --data folder, or secure the running nodes with `logctl node secure`",
+            f"start with --secure and a new --data folder, or secure the running nodes with {Command('node secure')}",
         )
     if not (secure or is_secured(folder)):
         raise UsageError("--service-logins needs a secured cluster", "add --secure")
@@ -36,7 +37,7 @@ def check_logins(folder: Path, kinds: Collection[str], *, secure: bool) -> None:
         raise UsageError(
             f"the services of {folder} must require logins (--service-logins), but Flink's SQL gateway and REST port "
             "have no login: any local user could run code through them",
-            f"give `--with {others}`; to accept the risk, start Flink with `logctl service flink run`",
+            f"give `--with {others}`; to accept the risk, start Flink with {Command('service flink run')}",
         )
 
 

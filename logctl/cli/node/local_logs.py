@@ -13,6 +13,7 @@ from logctl.admin.contexts.contexts import Context, load
 from logctl.admin.contexts.target import CONTEXT_VARIABLE
 from logctl.admin.remote.events import RemoteEvent, RemoteFailed, RemoteOutput
 from logctl.client.connection.client import parse_addresses
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes
@@ -62,7 +63,7 @@ def named_folder(bootstrap: str | None, context_name: str | None, data: Path | N
             raise UsageError(f"{named} lists machines, and has no data folder", _for_machines(context_name))
         raise UsageError(
             f"no data folder on this machine is known for {named}",
-            "give the folder with --data DIR; `logctl node list` shows the nodes of any cluster",
+            f"give the folder with --data DIR; {Command('node list')} shows the nodes of any cluster",
         )
     if len(folders) > 1:
         raise UsageError(
@@ -92,10 +93,10 @@ def note_about_machines() -> str | None:
 
 
 def _for_machines(context_name: str) -> str:
-    return (
-        f"`logctl node list -C {context_name}` shows the running nodes, and `logctl node diff -C {context_name}` "
-        "what is installed on the machines"
-    )
+    from logctl.admin.contexts.target import ClusterTarget
+
+    listing, diff = (Command(line, ClusterTarget(context=context_name)) for line in ("node list", "node diff"))
+    return f"{listing} shows the running nodes, and {diff} what is installed on the machines"
 
 
 def _nodes_of_context(context: Context) -> list[LocalNode]:

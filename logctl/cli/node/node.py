@@ -34,6 +34,7 @@ from logctl.cli.node.stop import stop_nodes
 from logctl.cli.shell.command import StartingOptions, local_listing, starting
 from logctl.cli.shell.output import note, warn
 from logctl.cli.shell.registered import add_changes, add_reads
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.common.unused_options import warn_of_unused
@@ -154,10 +155,10 @@ def start(
     if config is None and not from_env:
         if settings or engine or flags.of_apache():
             raise UsageError(
-                "`logctl node start NODE` uses the options that `logctl up` stored, and cannot override them",
-                "to change a setting, run `logctl node restart --rolling -c NAME=VALUE`; "
-                "to use -c, --engine, --heap, --kafka-version or --kafka-home, start the node with `logctl up` or "
-                "`logctl node start --config FILE`",
+                "`node start NODE` uses the options that `logctl up` stored, and cannot override them",
+                f"to change a setting, run {Command('node restart --rolling -c NAME=VALUE')}; to use -c, --engine, "
+                "--heap, --kafka-version or --kafka-home, start the node with `logctl up` or "
+                f"`logctl node start --config FILE`",
             )
         return start_local(options, nodes or [], data, flags)
     _refuse_options_of_node_ids(options, "--from-env" if from_env else "--config", detach, data)
@@ -192,19 +193,19 @@ def _refuse_options_of_node_ids(options: StartingOptions, source: str, detach: b
     """`source`: the option that gives the node's settings."""
     if options.typed - ({"yes", "confirm"} if source == "--config" else set()):
         raise UsageError(
-            f"`logctl node start {source}` does not accept options that connect to a cluster (such as -b and -C) or "
-            "control a change (such as --dry-run)",
+            f"`node start {source}` does not accept options that connect to a cluster (such as -b and -C) "
+            "or control a change (such as --dry-run)",
             f"with {source}, leave out the options that connect to a cluster (-b, -C, --trace) or control a change "
             "(--dry-run)",
         )
     if detach:
         raise UsageError(
-            f"`logctl node start {source}` does not accept --detach",
+            f"`node start {source}` does not accept --detach",
             f"leave out --detach: with {source} the node runs in the foreground, for a service manager",
         )
     if data is not None:
         raise UsageError(
-            f"`logctl node start {source}` does not accept --data",
+            f"`node start {source}` does not accept --data",
             f"leave out --data: with {source}, the setting log.dirs names the log directories",
         )
 

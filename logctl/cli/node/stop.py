@@ -96,7 +96,7 @@ def _stop_local(
     options: StartingOptions, folder: Path, node_ids: Sequence[int], guard: Context | None, blocking: bool
 ) -> None:
     """`guard`: the context whose guard applies."""
-    require_posix("`logctl node stop`")
+    require_posix("`node stop`")
     if options.typed - CLUSTER_FLAGS - {"trace", "yes", "execute", "confirm"}:
         raise UsageError(
             "local nodes stop without a preview, so options such as --dry-run and -o do not apply",

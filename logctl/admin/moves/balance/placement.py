@@ -14,6 +14,7 @@ from typing import Final
 
 from logctl.admin.listings.wording import counted
 from logctl.admin.moves.balance.layout import ReplicaLayout, Replicas, added, substituted
+from logctl.common.advice import Command
 from logctl.common.errors import Declined
 
 _LIGHT_SHARE: Final = 20
@@ -141,7 +142,8 @@ class _Placer:
             raise Declined(
                 f"too few brokers for topic {partition.place[0]} ({partition.factor or len(replicas)} replicas): only "
                 f"{counted(len(layout.brokers), 'broker')} can receive replicas",
-                "add a broker first, or lower the replication factor: `logctl topic alter NAME --replication-factor N`",
+                "add a broker first, or lower the replication factor: "
+                f"{Command('topic alter NAME --replication-factor N')}",
             )
         if fitting := [broker for broker in full if partition.size_bytes <= layout.room[broker]]:
             return min(

@@ -50,6 +50,7 @@ from logctl.admin.moves.balance.small_disks import limit_intake, relieve_small_d
 from logctl.admin.moves.balance.topics import even_topics, least_topic_bytes
 from logctl.admin.moves.balance.transfers import cheapest_first, even_out
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 
 _ROUNDS_MAX: Final = 20
 """Shares change only when partitions get into more racks; a third round is rare."""
@@ -291,8 +292,8 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
         )
     if layout.goal.fill is not None:
         return (
-            "this command moves replicas only to the broker that you named; "
-            "to balance all brokers, afterwards run `logctl reassign execute --balance replicas --leaders`"
+            "this command moves replicas only to the broker that you named; to balance all brokers, afterwards run "
+            f"{Command('reassign execute --balance replicas --leaders')}"
         )
     if gaps.replicas > 1 and min(layout.room.values()) < max(one.size_bytes for one in partitions):
         return "the brokers with fewer replicas have too little free disk space"
