@@ -59,7 +59,8 @@ steps:
           resources of ${user} closed, first run
           ${last.acls.map(a, "`logctl acl grant --deny-principal 'User:" + user + "' --operation all --"
           + (a.resource_type == 'user' ? 'user-principal' : a.resource_type)
-          + (a.resource_type == 'cluster' ? '' : " '" + a.resource_name + "' --pattern " + a.pattern_type) + '`')
+          + (a.resource_type == 'cluster' ? '' : " '" + a.resource_name + "' --pattern " + a.pattern_type)
+          + ' --allow access-kept-by-cluster`')
           .distinct().join(', ')}
       - name: confirm the setting that the brokers hide
         when: access.allow_everyone == null && size(last.acls) > 0
@@ -91,6 +92,7 @@ steps:
     when: access.has_acls
     change: acl revoke
     with: {principal: ["User:${user}"]}
+    allow: [access-kept, access-kept-by-cluster, access-open]  # what is open to everyone ends with the password
   - name: remove the quotas of ${user}
     for_each: ${quotas}
     as: quota

@@ -56,6 +56,7 @@ steps:
         when: access.has_acls
         change: acl grant
         with: {deny_principal: ["User:*"], topic: ["${topic}"], operation: [read, write]}
+        allow: [others-locked-out]  # on a cluster where a topic without ACLs is open
       - name: say how to keep the topic
         tell: >-
           ${topic} is ${access.has_acls ? 'blocked' : 'not blocked, because the cluster has no authorizer'}. To keep the
@@ -70,6 +71,7 @@ steps:
         when: access.has_acls
         change: acl revoke
         with: {deny_principal: ["User:*"], deny_host: ["*"], topic: ["${topic}"], operation: [read, write]}
+        allow: [access-withheld, opened-to-everyone]  # the access returns to what it was before the block
       - name: ${topic} is still unused
         check: >-
           sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest)) == start.written
@@ -92,6 +94,8 @@ steps:
           - name: remove the allow ACLs of ${item}
             change: acl revoke
             with: {topic: ["${topic}"], principal: ["${item}"]}
+            # The topic is gone, so it does not matter who has access to its name.
+            allow: [access-kept, access-kept-by-cluster, access-open, opened-to-everyone, super-user]
       - name: remove the deny ACLs that name ${topic}
         when: access.has_acls
         for_each: >-
@@ -101,6 +105,7 @@ steps:
           - name: remove the deny ACLs of ${item}
             change: acl revoke
             with: {topic: ["${topic}"], deny_principal: ["${item}"]}
+            allow: [access-withheld, opened-to-everyone]
   - name: ${topic} is gone
     until: "!topics.exists(t, t.name == topic)"
     deadline: 30s

@@ -10,10 +10,12 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import product
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.acls.access_changes import NamePattern, pattern_of
+from logctl.admin.acls.access_changes import AclTransition, NamePattern, pattern_of
+from logctl.admin.acls.access_settings import AuthorizerSettings
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_from, rule_of
 from logctl.admin.acls.unmatchable import acl_mismatches, principal_warnings
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -135,14 +137,14 @@ class Grant(NamedTuple):
             _refuse_ranges(missing)
         notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
-        warnings = tuple(_doubts([rule for rule in wanted if rule in present], snapshot))
+        consequences = list(_doubts([rule for rule in wanted if rule in present], snapshot, are_new=False))
         for check in hooks(lambda plugin: plugin.grant_check, GrantCheck):
-            warnings += tuple(check.warnings(missing, present))
+            consequences += (warning("access-through-service", text) for text in check.warnings(missing, present))
         plan = Plan(
             f"add {_count(missing or self.rules)}",
             changes=changes,
             notes=notes,
-            warnings=warnings,
+            consequences=tuple(consequences),
             aims=_aims("grant", (rule for rule in wanted if rule in present)),
         )
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
@@ -185,11 +187,24 @@ class Revoke(NamedTuple):
         matching = [rule for rule in rules if self.wanted.matches(rule)]
         aims = _aims("revoke", sorted(set(self._requested(rules)).difference(rules)))
         if matching:
-            return revoking(matching)._replace(aims=aims)
+            return revoking(matching)._replace(aims=aims).with_consequences(self._lifted_denials(rules, matching))
         self._refuse_star(rules)
         note = self._other_permission(rules) or no_match(self.wanted, rules)
-        warnings = principal_warnings(self.wanted.principals)
-        return Plan("remove ACLs", notes=(note,), warnings=warnings, aims=aims)
+        return Plan("remove ACLs", notes=(note,), aims=aims).with_consequences(
+            warning("name-unmatchable", sentence) for sentence in principal_warnings(self.wanted.principals)
+        )
+
+    def _lifted_denials(self, rules: Sequence[Rule], matching: Sequence[Rule]) -> Iterator[Consequence]:
+        """Yield the access that begins because a filter that names no permission also selects deny ACLs."""
+        if self.wanted.permission != "any" or all(rule.permission == "allow" for rule in matching):
+            return
+        changes = AclTransition(rules, (), matching, AuthorizerSettings()).changes()
+        if gains := [change for change in changes if change.outcome.gained]:
+            principals = sorted({change.principal for change in gains})
+            denials = sorted({str(rule) for change in gains for rule in change.before if rule})
+            message = f"{join_names(principals)} would gain access, because this also removes: {join_names(denials)}"
+            advice = "to keep the deny ACLs, add --permission allow"
+            yield warning("denial-lifted", message, advice, principals=principals, acls=denials)
 
     def _refuse_star(self, rules: Sequence[Rule]) -> None:
         """Raise UsageError for a name such as pay*, as `acl list` shows a prefix, while ACLs apply to that prefix."""
@@ -334,7 +349,7 @@ def _grant_effects(arguments: RulesArguments, context: StepContext) -> Iterator[
     yield from (_lost_access(rule) for rule in rules if rule.permission == "deny")
     ranges = range_resources(rules)
     seen = context.observe(SnapshotRequest(resources=ranges)) if ranges else Snapshot()
-    yield from (Effect(warning=sentence) for sentence in _doubts(rules, seen))
+    yield from (Effect(warning=entry) for entry in _doubts(rules, seen, are_new=not arguments.get("restores")))
 
 
 def revocation_effects(arguments: RulesArguments, context: StepContext) -> Iterator[Effect]:
@@ -346,13 +361,19 @@ def _lost_access(rule: Rule) -> Effect:
     return Effect(Risk.DISRUPTIVE, resource=Resource("user", rule.principal.removeprefix("User:")))
 
 
-def _doubts(rules: Sequence[Rule], snapshot: Snapshot) -> Iterator[str]:
-    """Yield one warning for each name or range of addresses that may match nothing, however many ACLs have it."""
+def _doubts(rules: Sequence[Rule], snapshot: Snapshot, *, are_new: bool) -> Iterator[Consequence]:
+    """Yield one warning for each name or range of addresses that may match nothing, however many ACLs have it. Only a
+    range that the cluster has not had before refuses the plan."""
     first_with = {mismatch: rule for rule in reversed(rules) for mismatch in acl_mismatches(rule)}
-    yield from (f"the ACL '{rule}' may have no effect: {mismatch}" for mismatch, rule in reversed(first_with.items()))
+    for mismatch, rule in reversed(first_with.items()):
+        yield warning("name-unmatchable", f"the ACL '{rule}' may have no effect: {mismatch}", acl=str(rule))
     if (support := snapshot.states.get(RANGES)) is not None and not support["matched"]:
         for host in sorted({rule.host for rule in rules if is_range(rule.host)}):
-            yield f"ACLs for the host {host} have no effect: brokers before Kafka 4.4 match no ranges"
+            message = f"ACLs for the host {host} have no effect: brokers before Kafka 4.4 match no ranges"
+            if are_new:
+                yield warning("range-unmatched", message, "name each address in an ACL of its own", host=host)
+            else:
+                yield warning("name-unmatchable", message, host=host)
 
 
 def _rules_text(rules: Sequence[Rule]) -> str:

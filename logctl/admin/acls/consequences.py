@@ -13,11 +13,21 @@ from logctl.admin.acls.access_changes import ACCESS, DELETE_RECORDS, AccessChang
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.explanations import AccessCase, acl_command, explain
-from logctl.admin.acls.kept_access import ROWS_SHOWN, left_open, overruled, planned_rules, requested_transition
+from logctl.admin.acls.kept_access import (
+    ACCESS_MAYBE_OPEN,
+    ACLS_OVERLAP,
+    OPERATOR_LOCKED_OUT,
+    ROWS_SHOWN,
+    left_open,
+    overruled,
+    planned_rules,
+    requested_transition,
+)
 from logctl.admin.acls.principals import unknown_users
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
 from logctl.admin.acls.stranded import stranded_topics
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
+from logctl.admin.changes.direct import is_direct
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
@@ -34,6 +44,12 @@ from logctl.security.quotas import user_of
 
 _LABELS: Final = {False: "Loses access", True: "Gains access"}
 _KINDS: Final = {False: "access-lost", True: "access-gained"}
+OTHERS_LOCKED_OUT: Final = "others-locked-out"
+OPENED_TO_EVERYONE: Final = "opened-to-everyone"
+_KEEPING_ADVICE: Final = {
+    False: "to keep the resource open, first grant --operation all on it to 'User:*'",
+    True: "to keep the resource closed, first give it another ACL with `logctl acl grant`",
+}
 _DELETIONS: Final = {"delete": "topic deletion", DELETE_RECORDS: "record deletion"}
 _text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
 
@@ -76,13 +92,19 @@ def check_access(plan: Plan, session: Session) -> Iterator[Remains]:
 def _kept_access(
     plan: Plan, present: Sequence[Rule], settings: AuthorizerSettings, operator: str | None
 ) -> list[Consequence]:
-    """Return the access that is not as requested, the same before and after the change."""
+    """Return the access that is not as requested, the same before and after the change. It misses the aim only of a
+    command that grants or revokes."""
     requested, limit = requested_transition(plan, present, settings), plan.list_limit(ROWS_SHOWN)
-    kept, opened = list(overruled(requested, limit)), list(left_open(requested))
-    if planned_rules(plan, "acl.grant") or planned_rules(plan, "acl.revoke"):
+    removes = bool(planned_rules(plan, "acl.revoke"))
+    kept, opened = list(overruled(requested, limit, removes=removes)), list(left_open(requested))
+    if removes or planned_rules(plan, "acl.grant"):
         changed = requested_transition(plan._replace(aims={}), present, settings) if plan.aims else requested
-        return [*kept, *opened, *kept_by_cluster(changed, operator, limit)]
-    return [*kept, *(opened or kept_by_cluster(requested, operator, limit))]
+        kept += (*opened, *kept_by_cluster(changed, operator, limit))
+    else:
+        kept += opened or kept_by_cluster(requested, operator, limit)
+    if is_direct(plan, "acl"):
+        return kept
+    return [entry._replace(kind=ACLS_OVERLAP) if entry.refuses else entry for entry in kept]
 
 
 def _read_acls(session: Session, added: Sequence[Rule]) -> tuple[list[Rule], AuthorizerSettings, bool]:
@@ -119,7 +141,8 @@ def access_rows(
             yield _row(gained, "nobody", [])
         for group in groups[:limit]:
             row = _row(gained, _row_text(group, topics), group)
-            yield row if warns_of_hypotheses or not _is_hypothetical(group[0]) else row._replace(severity=Severity.NOTE)
+            is_quiet = _is_hypothetical(group[0]) and not warns_of_hypotheses
+            yield row._replace(severity=Severity.NOTE) if is_quiet else row
         if rest := [change for group in groups[limit:] for change in group]:
             principals = join_names(dict.fromkeys(change.principal for change in rest))
             yield _row(gained, f"{counted(len(rest), 'more change')} for {principals}; -o json lists all", rest)
@@ -128,7 +151,17 @@ def access_rows(
 def _row(gained: bool, message: str, changes: Sequence[AccessChange]) -> Consequence:
     severity = Severity.WARNING if any(map(_is_by_default, changes)) else Severity.NOTE
     fields = {"changes": [_document(change) for change in changes]}
-    return Consequence(_KINDS[gained], severity, message, fields, label=_LABELS[gained])
+    if not any(map(_is_unasked, changes)):
+        return Consequence(_KINDS[gained], severity, message, fields, label=_LABELS[gained])
+    kind = OPENED_TO_EVERYONE if gained else OTHERS_LOCKED_OUT
+    return Consequence(kind, severity, message, fields, _KEEPING_ADVICE[gained], _LABELS[gained])
+
+
+def _is_unasked(change: AccessChange) -> bool:
+    """Return whether a first or last ACL certainly causes the change, and is no denial of all that changes."""
+    denials = (rule for rule in (*change.before, *change.after) if rule and rule.permission == "deny")
+    is_named = any(rule.operation == "all" for rule in denials)
+    return _is_by_default(change) and change.outcome.if_open is None and not is_named
 
 
 def _is_by_default(change: AccessChange) -> bool:
@@ -266,7 +299,13 @@ def kept_by_cluster(transition: AclTransition, operator: str | None, limit: int 
             command = find("acl", "grant").command_line({"principal": [keeper], "operation": ["all"], "cluster": True})
             advice = f"to close the cluster to all other users: {command}"
         fields = {"acls": [*map(str, rules)], "decided_by": deciding and str(deciding)}
-        yield Consequence("access-kept-by-cluster", severity, f"{access} stays allowed ({cause})", fields, advice)
+        kept = Consequence("access-kept-by-cluster", severity, f"{access} stays allowed ({cause})", fields, advice)
+        if deciding is None and settings.allow_without_acl is None:
+            yield kept._replace(kind=ACCESS_MAYBE_OPEN)
+        elif deciding is None or deciding.principal in (ANYONE, *(rule.principal for rule in rules)):
+            yield kept
+        else:  # one user's right on the cluster is an exception to an ACL for everyone
+            yield kept._replace(kind=ACLS_OVERLAP)
     if rest := [str(deciding) for deciding in list(defeated)[limit:]]:
         message = f"creating or deleting these topics also stays allowed by {counted(len(rest), 'more cluster ACL')}"
         yield warning("more-access-kept-by-cluster", message, decided_by=rest)
@@ -308,7 +347,11 @@ def _own_losses(
         ordered = [*locking, *(loss for loss in losses if loss not in locking)]
         access = _lost_access_text([loss for loss in ordered if _is_unconditional(loss) or not is_certain])
         message = f"you ({operator}) {'lose' if is_certain else 'may lose'} {access}"
-        yield warning("own-access-lost", message, advice, principal=operator, locks_out=bool(locking))
+        if locking and is_certain:
+            advice += "; first grant yourself that right, or log in as another administrator"
+            yield warning(OPERATOR_LOCKED_OUT, message, advice, principal=operator, locks_out=True)
+        else:
+            yield warning("own-access-lost", message, advice, principal=operator, locks_out=bool(locking))
 
 
 def _is_unconditional(change: AccessChange) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 from logctl.admin.acls.access_changes import AclTransition
@@ -15,7 +15,12 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.listings.wording import counted, join_names
 from logctl.common.system import shell_words
 
+ACLS_OVERLAP: Final = "acls-overlap"
+"""Other ACLs or settings decide an access, and the plan still reaches its aim."""
+ACCESS_MAYBE_OPEN: Final = "access-maybe-open"
+OPERATOR_LOCKED_OUT: Final = "operator-locked-out"
 ROWS_SHOWN: Final = 8
+_IMPLIED: Final = frozenset(("describe", "describe-configs"))
 _COMMANDS_SHOWN: Final = 8
 
 
@@ -33,20 +38,49 @@ def requested_transition(plan: Plan, present: Iterable[Rule], settings: Authoriz
     return AclTransition(sorted({*present, *revoked}.difference(granted)), granted, revoked, settings)
 
 
-def overruled(transition: AclTransition, limit: int = ROWS_SHOWN) -> Iterator[Consequence]:
-    """Yield the access that other ACLs, or super.users, keep as it was: a warning for each principal and resource."""
+def overruled(transition: AclTransition, limit: int = ROWS_SHOWN, *, removes: bool = True) -> Iterator[Consequence]:
+    """Yield the access that other ACLs, or super.users, keep as it was: a warning for each principal and resource, the
+    unmet aims first. `removes` is false if none of the ACLs to be revoked exists."""
     yield from _super_users(transition)
     kept: dict[tuple[str, ...], list[Overruling]] = {}
     for entry in overrulings(transition):
         kept.setdefault((entry.overlap.principal, *entry.requested[2:5], entry.deciding.permission), []).append(entry)
-    groups = list(kept.values())
-    yield from (_kept_warning(group, transition) for group in groups[:limit])
+    ended = {rule[:5] for rule in transition.removed if rule.operation not in _IMPLIED}
+    added = set(transition.added)
+
+    def is_intended(group: Sequence[Overruling]) -> bool:
+        return all(
+            _only_implies(entry, ended) or ((removes or entry.requested in added) and _is_exception(entry))
+            for entry in group
+        )
+
+    groups = sorted(kept.values(), key=is_intended)
+    for group in groups[:limit]:
+        stays = _kept_warning(group, transition)
+        yield stays._replace(kind=ACLS_OVERLAP) if is_intended(group) else stays
     if rest := [entry for group in groups[limit:] for entry in group]:
         acls = [*map(str, dict.fromkeys(entry.requested for entry in rest))]
         principals = list(dict.fromkeys(entry.overlap.principal for entry in rest))
         message = f"other ACLs overrule {counted(len(acls), 'more change')}, for {join_names(principals)}"
         advice = "`logctl acl explain` gives the commands for each principal and resource"
         yield warning("more-acls-overruled", message, advice, acls=acls, principals=principals)
+
+
+def _only_implies(entry: Overruling, ended: Collection[tuple[str, ...]]) -> bool:
+    """Return whether only `describe` stays, because another right needs it. `ended`: the first fields of the revoked
+    ACLs that name other operations; if `describe` alone is revoked, it is meant to end."""
+    is_implied = _IMPLIED.issuperset(entry.operations) and entry.deciding.operation not in (*_IMPLIED, "all")
+    return is_implied and entry.requested[:5] in ended
+
+
+def _is_exception(entry: Overruling) -> bool:
+    """Return whether the deciding ACL is an exception to the request, and not its defeat: it is for fewer principals,
+    hosts, resources or operations."""
+    requested, deciding, overlap, _ = entry
+    if overlap[:5] != requested[:5]:
+        return True
+    is_wider_allowance = deciding.permission == "allow" and deciding[:5] != requested[:5]
+    return requested.operation == "all" != deciding.operation and not is_wider_allowance
 
 
 def _super_users(transition: AclTransition) -> Iterator[Consequence]:
@@ -160,4 +194,5 @@ def left_open(transition: AclTransition) -> Iterator[Consequence]:
         if len({rule[:5] for rule in revoked}) <= _COMMANDS_SHOWN:
             commands = shell_words.chain(_commands("grant", map(_denial_of, revoked)))
             advice = f"to end the access, also for all other users without an ACL: {commands}"
-        yield warning("access-open", message, advice, resources=resources, principals=principals)
+        entry = warning("access-open", message, advice, resources=resources, principals=principals)
+        yield entry if transition.settings.allow_without_acl else entry._replace(kind=ACCESS_MAYBE_OPEN)

@@ -204,7 +204,7 @@ def revoke(
     """Remove the ACLs that match every option given.
 
     Unless --permission is given, --principal and --host select ALLOW ACLs only. The command previews the matching ACLs,
-    and removes only those. If other ACLs keep the access, a warning gives the command that ends the access.
+    and removes only those. If other ACLs keep the access, it refuses, and gives the command that ends the access.
     Replaces kafka-acls --remove.
     """
     from logctl.admin.acls.acls import Revoke

@@ -118,7 +118,7 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     if isinstance(moves, MatchingChange):
         moves.check()
         matched = moves.matched(session)
-        for sentence in (*matched.warnings, *matched.notes):
+        for sentence in (*(entry.sentence for entry in matched.consequences), *matched.notes):
             session.front_end.warn(sentence)
         if not matched.names:
             raise OperationFailed("only internal topics match", "name an internal topic with --topic")

@@ -318,14 +318,16 @@ def alter(
             matching,
             lambda names: _change_replication_factor(names, replication_factor, throttle, per_broker, allow),
         )
-    if (throttle, per_broker, allow) != (None, PER_BROKER, ()):
+    if (throttle, per_broker) != (None, PER_BROKER):
         raise UsageError(
-            "--throttle, --per-broker and --allow apply only with --replication-factor",
-            "add --replication-factor, or omit --throttle, --per-broker and --allow",
+            "--throttle and --per-broker apply only with --replication-factor",
+            "add --replication-factor, or omit --throttle and --per-broker",
         )
 
     def build(names: tuple[str, ...]) -> Operation:
-        return combined("alter", [AlterTopic(name, partitions, brokers, settings, start_groups) for name in names])
+        return combined(
+            "alter", [AlterTopic(name, partitions, brokers, settings, start_groups, allow) for name in names]
+        )
 
     return for_topics(named, matching, build)
 

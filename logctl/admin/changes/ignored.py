@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -37,11 +38,13 @@ def without_ignored(change: Change, now: Snapshot, session: Session) -> ReducedC
             if not description.is_standard:
                 settings = topic_settings(session.cluster, [topic], session.deadline).get(topic)
                 if isinstance(settings, TopicSettings):
-                    return _reduced(change, now, settings, description)
+                    return _reduced(change, now, settings, description, session.allowed)
     return ReducedChange(change)
 
 
-def _reduced(change: Change, now: Snapshot, settings: TopicSettings, description: ClusterDescription) -> ReducedChange:
+def _reduced(
+    change: Change, now: Snapshot, settings: TopicSettings, description: ClusterDescription, allowed: Collection[str]
+) -> ReducedChange:
     """Compare the change with the topic. A new topic appears with all its settings at once, so none of them is late."""
     after, seen = dict(change.after or {}), state_of(now, change.resource) or {}
     is_new, topic = change.before is None, change.resource.name
@@ -68,5 +71,6 @@ def _reduced(change: Change, now: Snapshot, settings: TopicSettings, description
     if ignored:
         message = f"topic {topic}: {description.sentence(Support.IGNORED, ', '.join(ignored))}"
         advice = f"leave that out of the command or file; {Command(t'topic describe {topic}')} shows what applies"
-        remains.append(Remains(warning("settings-ignored", message, advice, topic=topic), fails=True))
+        entry = warning("settings-ignored", message, advice, topic=topic)
+        remains.append(Remains(entry, fails=entry.kind not in allowed))
     return ReducedChange(change._replace(after=after), tuple(remains))

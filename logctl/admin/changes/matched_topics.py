@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.client.names import no_match
 from logctl.common.advice import Command
 from logctl.common.patterns import checked_patterns, matches, regex_findings
@@ -16,7 +17,7 @@ class MatchedTopics(NamedTuple):
 
     names: tuple[str, ...]
     notes: tuple[str, ...] = ()
-    warnings: tuple[str, ...] = ()
+    consequences: tuple[Consequence, ...] = ()
 
 
 def match_topics(
@@ -45,5 +46,5 @@ def match_topics(
     return MatchedTopics(
         names=(*named, *(name for name in matched if name not in internal)),
         notes=tuple(f"topic {name} is an internal topic and is skipped" for name in matched if name in internal),
-        warnings=tuple(finding.sentence for finding in findings),
+        consequences=tuple(warning("pattern-suspect", finding.sentence) for finding in findings),
     )

@@ -222,11 +222,13 @@ def _trigger(
             if sizes.has_not_shrunk(topic):
                 error = sizes.nothing_removed(topic, f"old records remain in {partitions_text(left)}; {reason}", advice)
             else:
-                yield partitions_left(topic, left, reason, advice)
+                yield partitions_left(session, topic, left, reason, advice)
         outcomes[compaction_of(topic)] = error
         outcomes.sentences[compaction_of(topic)] = sizes.sentence(topic, "logctl found no repeated key")
         if error is None:
-            yield from replicas_left({replica: why for replica, why in lagging.items() if replica.topic == topic})
+            yield from replicas_left(
+                session, {replica: why for replica, why in lagging.items() if replica.topic == topic}
+            )
             yield from _unchecked(topic, {*search.unchecked, *unread})
     deadline.renew()
     return outcomes
@@ -274,15 +276,16 @@ def _check_followers(
     return states | slow, {replica.place for replica in found.keys() - slow}
 
 
-def replicas_left(reasons: Mapping[AssignedReplica, str]) -> Iterator[Remains]:
+def replicas_left(session: Session, reasons: Mapping[AssignedReplica, str]) -> Iterator[Remains]:
     """Yield the events for the replicas that a trigger has not compacted."""
-    return (Remains(entry, fails=True) for entry in uncompacted_replicas(reasons))
+    return (Remains(entry, fails=entry.kind not in session.allowed) for entry in uncompacted_replicas(reasons))
 
 
-def partitions_left(topic: str, numbers: Sequence[int], reason: str, advice: str) -> Remains:
+def partitions_left(session: Session, topic: str, numbers: Sequence[int], reason: str, advice: str) -> Remains:
     """Return the event for the partitions that a trigger has not compacted in full."""
     message = f"compaction is incomplete in {partitions_text(numbers)} of topic {topic}: {reason}"
-    return Remains(warning("partitions-uncompacted", message, advice, topic=topic, partitions=numbers), fails=True)
+    entry = warning("partitions-uncompacted", message, advice, topic=topic, partitions=numbers)
+    return Remains(entry, fails=entry.kind not in session.allowed)
 
 
 def _why_left(session: Session, topic: str, numbers: Sequence[int], closes_segments: bool) -> tuple[str, str]:
@@ -507,7 +510,7 @@ class CloseTriggers(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         snapshot.raise_any_failure()
-        changes, steps, warnings = [], [], []
+        changes, steps, consequences = [], [], []
         for topic in sorted(self.triggers.keys() & snapshot.topics.keys()):
             trigger, resource = self.triggers[topic], Resource("topic", topic)
             now = {name: (snapshot.topics[topic].configs or {}).get(name) for name in TEMPORARY}
@@ -523,7 +526,8 @@ class CloseTriggers(NamedTuple):
             )
             if not trigger.plan_id:
                 sentence = f"remove {TEMPORARY_TEXT} from topic {topic}"
-                warnings.append(f"{_unknown_text(topic)}; the brokers' defaults will apply")
+                message = f"{_unknown_text(topic)}; the brokers' defaults will apply"
+                consequences.append(warning("earlier-values-unknown", message, topic=topic))
             is_trusted = trigger.plan_id and (trigger.by is None or not any(wanted.values()))
             arguments, risk = (
                 RestoreSettingsArguments(before={topic: wanted}),
@@ -531,10 +535,9 @@ class CloseTriggers(NamedTuple):
             )
             steps.append(Step(restore.name, sentence, arguments, risk, (resource,), undo))
             kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]
-            warnings += [
-                f"{name} of topic {topic} changed after `logctl compact trigger` ran; the new value is kept"
-                for name in kept
-            ]
+            for name in kept:
+                message = f"{name} of topic {topic} changed after `logctl compact trigger` ran; the new value is kept"
+                consequences.append(warning("newer-value-kept", message, topic=topic, setting=name))
         notes = () if steps else ("the journal has no topic settings of a trigger that need to be restored",)
         title = "restore compaction settings"
         return Plan(
@@ -542,6 +545,6 @@ class CloseTriggers(NamedTuple):
             changes=tuple(changes),
             steps=tuple(steps),
             notes=notes,
-            warnings=tuple(warnings),
+            consequences=tuple(consequences),
             wants=self.wants(),
         )

@@ -15,6 +15,7 @@ from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
@@ -367,26 +368,32 @@ class TriggerCompaction(NamedTuple):
         sentence = f"set {TEMPORARY_TEXT} on {what}, {marking}wait for the log cleaner, and restore the settings"
         arguments = HurryArguments(places=partitions, before=before, closes_segments=self.closes_segments)
         step = Step(trigger_by_settings.name, sentence, arguments)
-        warnings = [
-            f"topic {name} already has {TEMPORARY_TEXT}, which `logctl compact trigger` normally sets only "
-            "temporarily, and will keep these values after the compaction; if an interrupted trigger set them, run "
-            f"`logctl compact restore {name}`, if possible on the machine of that trigger"
+        consequences = [
+            warning(
+                "temporary-values-stay",
+                f"topic {name} already has {TEMPORARY_TEXT}, which `logctl compact trigger` normally sets only "
+                "temporarily, and will keep these values after the compaction",
+                f"if an interrupted trigger set them, run `logctl compact restore {name}`, if possible on the machine "
+                "of that trigger",
+                topic=name,
+            )
             for name in topics
             if before[name] == TEMPORARY
         ]
-        warnings.append("if this command is killed, run `logctl compact restore` to restore the topic settings")
-        return Plan(f"compact {what}", changes=changes, steps=(step,), warnings=tuple(warnings), wants=self.wants())
+        message = "if this command is killed, run `logctl compact restore` to restore the topic settings"
+        consequences.append(warning("restore-after-kill", message, topics=topics))
+        return Plan(f"compact {what}", changes, (step,), wants=self.wants()).with_consequences(consequences)
 
 
 @action("compaction.trigger", on_each("topic", "places", Risk.SAFE, deletes=True))
 def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | RunningAction:
     """Ask every logctl node that holds a replica to compact the step's partitions."""
     places = [(str(topic), int(number)) for topic, number in arguments["places"]]
-    return {} if dry else _trigger(session.cluster, places, bool(arguments["waits"]), session.deadline)
+    return {} if dry else _trigger(session, places, bool(arguments["waits"]))
 
 
-def _trigger(cluster: Cluster, places: Sequence[TopicPartition], waits: bool, deadline: Deadline) -> RunningAction:
-    topics = list(by_topic(places))
+def _trigger(session: Session, places: Sequence[TopicPartition], waits: bool) -> RunningAction:
+    cluster, deadline, topics = session.cluster, session.deadline, list(by_topic(places))
     cluster.refresh(deadline, topics)
     left = assigned_replicas(cluster, places, deadline)
     sizes = LogSizes.measured(cluster, [replica for replica, state in left.items() if state != DOWN], deadline)
@@ -415,10 +422,11 @@ def _trigger(cluster: Cluster, places: Sequence[TopicPartition], waits: bool, de
         ]
         deadline.renew()
         for topic in topics:
-            yield from _explain(topic, [replica for replica in held if replica.place[0] == topic], sizes, outcomes)
+            own = [replica for replica in held if replica.place[0] == topic]
+            yield from _explain(session, topic, own, sizes, outcomes)
     else:
         outcomes.sentences = {compaction_of(topic): _still_running(topic, sizes) for topic in topics}
-    yield from replicas_left({key: why for key, why in left.items() if not outcomes[compaction_of(key.topic)]})
+    yield from replicas_left(session, {key: why for key, why in left.items() if not outcomes[compaction_of(key.topic)]})
     return outcomes
 
 
@@ -429,7 +437,7 @@ def _still_running(topic: str, sizes: LogSizes) -> str:
 
 
 def _explain(
-    topic: str, held: Sequence[CompactedReplica], sizes: LogSizes, outcomes: ExplainedOutcomes
+    session: Session, topic: str, held: Sequence[CompactedReplica], sizes: LogSizes, outcomes: ExplainedOutcomes
 ) -> Iterator[Event]:
     """Add the topic's sizes to the outcomes, and report the `held` partitions, whose records may not be compacted yet.
     A topic with such partitions fails if it did not shrink at all."""
@@ -443,7 +451,7 @@ def _explain(
         if sizes.has_not_shrunk(topic):
             outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
         else:
-            yield partitions_left(topic, list(held_bytes), reason, _RELEASED_BY[cause])
+            yield partitions_left(session, topic, list(held_bytes), reason, _RELEASED_BY[cause])
     has_grown = any(replica.topic == topic for replica in sizes.grown)
     reason = "records were written during compaction" if has_grown else "each record is already the newest of its key"
     outcomes.sentences[resource] = sizes.sentence(topic, reason)

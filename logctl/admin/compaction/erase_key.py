@@ -60,7 +60,7 @@ class EraseKey(NamedTuple):
         def plan(snapshot: Snapshot) -> Plan:
             compacting = trigger.plan(snapshot)
             if not numbers:
-                compacting = compacting._replace(steps=(), warnings=())
+                compacting = compacting._replace(steps=(), consequences=())
             return self._plan(compacting, found)
 
         return SimpleOperation(trigger.wants(), plan)
@@ -81,7 +81,9 @@ class EraseKey(NamedTuple):
             arguments = TombstoneArguments(topic=self.topic, keys=keys)
             steps.insert(0, Step(write_tombstones.name, sentence, arguments, Risk.DESTRUCTIVE))
         steps.append(self._proof())
-        return compacting._replace(title=f"erase a key from topic {self.topic}", steps=tuple(steps))
+        # The reachable replicas lose the key at once; the last step fails for the others.
+        plan = compacting.allowing("replicas-uncompacted")
+        return plan._replace(title=f"erase a key from topic {self.topic}", steps=tuple(steps))
 
 
 def refuse_topic(topic: str, settings: Mapping[str, str]) -> None:

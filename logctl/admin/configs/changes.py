@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of, same_value, unset_value_term
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
@@ -106,13 +107,13 @@ class ChangeSettings(NamedTuple):
             part.refuse_typos()
         title = f"change settings of {self._named()}"
         notes = tuple(note for part in parts for note in part.notes())
-        warnings = tuple(warning for part in parts for warning in part.warnings())
+        unlisted = tuple(entry for part in parts for entry in part.unlisted_settings())
         open_parts = [part for part in parts if part.needed]
         if not open_parts:
-            return Plan(title, notes=notes, warnings=warnings)
+            return Plan(title, notes=notes, consequences=unlisted)
         changes = tuple(part.change() for part in open_parts)
         steps = _steps(open_parts)
-        return Plan(title, changes, steps, notes, warnings, wants=self.wants()._replace(resources=()))
+        return Plan(title, changes, steps, notes, consequences=unlisted, wants=self.wants()._replace(resources=()))
 
     def _named(self) -> str:
         more = len(self.entities) - 1
@@ -254,11 +255,11 @@ class _Part:
         names = re.findall(r"([\w-]+)://", (listeners.value or "").lower()) if listeners else []
         return found[2] if found and found[1] in names else name
 
-    def warnings(self) -> list[str]:
-        """Names that the cluster does not list: it may refuse them, or keep them without any effect."""
+    def unlisted_settings(self) -> list[Consequence]:
+        """Return a warning for each name that the cluster does not list: it may refuse or ignore that setting."""
         lists = "lists" if self.entity.has == "has" else "list"
         return [
-            "; ".join(filter(None, (f"{self.entity} {lists} no setting {name}", self._near(name))))
+            warning("setting-unlisted", f"{self.entity} {lists} no setting {name}", self._near(name), setting=name)
             for name, edit in self.edits.items()
             if edit is not None and not self._is_listed(name) and not self._is_listed(self._without_prefix(name))
         ]

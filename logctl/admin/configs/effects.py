@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.effect import Effect, StepContext, TopicChange
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource
@@ -39,7 +40,7 @@ def setting_effects(arguments: Mapping[str, Any], context: StepContext) -> Itera
         yield from _small_rates(edits)
     for transition in context.transitions:
         for effect in topic_effects(transition):
-            yield effect._replace(risk=Risk.SAFE, warning="") if arguments.get(ENFORCED_BEFORE) else effect
+            yield Effect(resource=effect.resource, deletes=effect.deletes) if arguments.get(ENFORCED_BEFORE) else effect
 
 
 def topic_effects(transition: TopicTransition) -> Iterator[Effect]:
@@ -50,10 +51,10 @@ def topic_effects(transition: TopicTransition) -> Iterator[Effect]:
     exists = transition.before and not (topic.name == OTHER_TOPICS and topic.is_new)
     resource = Resource("topic", topic.name) if exists else None
     yield Effect(resource=resource)
-    for sentence in record_losses(transition):
-        yield Effect(Risk.DESTRUCTIVE, sentence, resource, deletes=True)
+    for loss in record_losses(transition):
+        yield Effect(Risk.DESTRUCTIVE, loss, resource, deletes=True)
     if any(map(transition.changes, _LOCAL_SIZE_SETTINGS)):
-        yield from (Effect(warning=sentence) for sentence in local_size_warnings(topic.name, topic.settings))
+        yield from (Effect(warning=entry) for entry in local_size_warnings(topic.name, topic.settings))
 
 
 def _small_rates(edits: Mapping[str, Any]) -> Iterator[Effect]:
@@ -62,16 +63,18 @@ def _small_rates(edits: Mapping[str, Any]) -> Iterator[Effect]:
         with suppress(TypeError, ValueError):  # the cluster refuses a value that is no number
             if is_small_rate(rate := float(edits[name])):
                 work = "the log cleaner" if "cleaner" in name else "replication"
-                yield Effect(Risk.DISRUPTIVE, small_rate_warning(name, rate, work))
+                message = small_rate_warning(name, rate, work)
+                yield Effect(Risk.DISRUPTIVE, warning("limit-tiny", message, limit=name, value=rate))
 
 
-def local_size_warnings(topic: str, values: Mapping[str, str | None]) -> Iterator[str]:
+def local_size_warnings(topic: str, values: Mapping[str, str | None]) -> Iterator[Consequence]:
     """Yield a warning if a tiered topic's local size is below the size of its segments."""
     switch, local, segment = ((values.get(name) or "").strip().lower() for name in _LOCAL_SIZE_SETTINGS)
     if switch == "true" and local.isdecimal() and segment.isdecimal() and int(local) < int(segment):
-        yield (
+        message = (
             f"the local size of topic {topic} ({size_text(int(local))}) is below its segment.bytes "
             f"({size_text(int(segment))}): only closed segments are uploaded and removed, so each partition can keep "
-            f"up to {size_text(int(segment))} on the disks alone; lower the segment size with "
-            f"`logctl config set --topic {topic} segment.bytes=SIZE`"
+            f"up to {size_text(int(segment))} on the disks alone"
         )
+        advice = f"lower the segment size with `logctl config set --topic {topic} segment.bytes=SIZE`"
+        yield warning("local-size-below-segment", message, advice, topic=topic)

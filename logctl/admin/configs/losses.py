@@ -6,10 +6,11 @@ The values in effect count, inherited values included. An unknown value counts a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Final
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
 
 from logctl.admin.changes.config_values import as_integer, entries_of, is_true
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.topic_transition import TopicTransition
 from logctl.admin.configs.inheritance import BROKER_SETTINGS
 from logctl.admin.listings.units import duration_text, size_text
@@ -23,6 +24,8 @@ _SUSPECT_BELOW: Final = {"retention.ms": SHORT_RETENTION_MS, "retention.bytes": 
 _UNLIMITED: Final = float("inf")
 LIMITS: Final = ("retention.ms", "retention.bytes")
 POLICY: Final = "cleanup.policy"
+BY_RETENTION: Final = "retention"
+"""The field `cause` of the records that a retention deletes."""
 
 
 def _limit(text: str) -> float:
@@ -47,8 +50,9 @@ def bytes_awaiting_writes(size_bytes: int, limit_bytes: float, segment_bytes: in
     return size_bytes if limit_bytes < size_bytes <= segment_bytes else 0
 
 
-def record_losses(transition: TopicTransition) -> Iterator[str]:
-    """Yield a sentence for each way in which the topic's new settings delete records."""
+def record_losses(transition: TopicTransition) -> Iterator[Consequence]:
+    """Yield a warning for each way in which the topic's new settings delete records. An estimate of what the retention
+    deletes of a topic supersedes the warning about that topic's own limits."""
     before, after, source, edited = transition
     if before is None:
         return
@@ -56,20 +60,29 @@ def record_losses(transition: TopicTransition) -> Iterator[str]:
     added = policy.difference(entries_of(before.setting(POLICY) or "")) if POLICY in edited else set()
     limits = {name: _limit(after.setting(name) or "0") for name in LIMITS if "delete" in policy}
     lowered = [name for name in limits if name in edited and limits[name] < _limit(before.setting(name) or "")]
+    fields: dict[str, Any] = {"topic": source.name} if source.kind == "topic" else {"entity": str(source)}
     for name in lowered:
-        doubt = "" if after.setting(name) else f"the default of {name} cannot be read, and may be lower: "
-        yield doubt + _lower_limit_warning(source, name)
+        message = f"a lower {_name_on(source, name)} permanently deletes records of {source} beyond the new limit"
+        if after.setting(name):
+            yield warning("records-deleted", message, **fields, cause=BY_RETENTION)
+        else:
+            message = f"the default of {name} cannot be read, and may be lower: {message}"
+            yield warning("records-deleted", message, **fields, cause="unknown default")
     if "delete" in added and not lowered and min(limits.values()) < _UNLIMITED:
-        yield _delete_policy_warning(source)
+        setting = _name_on(source, POLICY)
+        message = f"adding delete to {setting} permanently removes records of {source} beyond the retention limits"
+        yield warning("records-deleted", message, **fields, cause=BY_RETENTION)
     if "compact" in added:
-        yield (
+        message = (
             f"compaction keeps only the latest record of each key of {source}, and permanently deletes the rest, "
             "including all records without a key"
         )
+        yield warning("compaction-begins", message, **fields)
     if ends_tiering(transition):
-        yield (
+        message = (
             f"switching {TOPIC_SWITCH} off permanently deletes the records of {source} that are only in remote storage"
         )
+        yield warning("remote-records-deleted", message, **fields)
 
 
 def ends_tiering(transition: TopicTransition) -> bool:
@@ -78,34 +91,17 @@ def ends_tiering(transition: TopicTransition) -> bool:
     return was_tiered and not is_tiered
 
 
-def retention_warnings(topic: str, limits: Iterable[str]) -> tuple[str, ...]:
-    """Return the sentences of `record_losses` that an estimate of what these limits delete makes redundant."""
-    entity = Entity("topic", topic)
-    return (*(_lower_limit_warning(entity, name) for name in limits), _delete_policy_warning(entity))
-
-
 def _name_on(entity: Entity, setting: str) -> str:
     return setting if entity.kind == "topic" else BROKER_SETTINGS[setting]
 
 
-def _lower_limit_warning(entity: Entity, name: str) -> str:
-    return f"a lower {_name_on(entity, name)} permanently deletes records of {entity} beyond the new limit"
-
-
-def _delete_policy_warning(entity: Entity) -> str:
-    setting = _name_on(entity, POLICY)
-    return f"adding delete to {setting} permanently removes records of {entity} beyond the retention limits"
-
-
-def short_retention_warnings(topic: str, configs: Mapping[str, str]) -> list[str]:
+def short_retention_warnings(topic: str, configs: Mapping[str, str]) -> list[Consequence]:
     """Return a warning if a new topic with these settings deletes its records very soon."""
     low = {name: int(configs[name]) for name, least in _SUSPECT_BELOW.items() if _limit(configs.get(name, "")) < least}
     if not low or "delete" not in configs.get(POLICY, "delete"):
         return []
-    return [
-        f"topic {topic} deletes records {future_loss_text(low)}, whether or not they were read; "
-        f"check the unit of {' and '.join(low)}"
-    ]
+    message = f"topic {topic} deletes records {future_loss_text(low)}, whether or not they were read"
+    return [warning("retention-short", message, f"check the unit of {' and '.join(low)}", topic=topic, limits=low)]
 
 
 def future_loss_text(limits: Mapping[str, int]) -> str:

@@ -65,7 +65,8 @@ def _matching(session: Session, pattern: str, *, is_change: bool = False) -> lis
     omitted = unmanaged_team_topics(session.cluster, topics, [pattern], session.deadline)
     matched = match_topics([pattern], [name for name in topics if name not in omitted])
     internal = [name for name in matched.names if is_change and is_internal(topics[name])]
-    for sentence in (*matched.warnings, *(f"{pattern} also selects the internal topic {name}" for name in internal)):
+    suspect = (entry.sentence for entry in matched.consequences)
+    for sentence in (*suspect, *(f"{pattern} also selects the internal topic {name}" for name in internal)):
         session.cluster.warn_operator(sentence)
     return [Entity("topic", name) for name in matched.names]
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
+from logctl.admin.changes.consequence import Consequence, Severity, guards_records, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.topic_transition import net_transitions
+from logctl.admin.changes.topic_transition import TopicTransition, net_transitions
 from logctl.admin.compaction.cleaner_settings import TEMPORARY, open_triggers
 from logctl.admin.compaction.compaction import compaction_status
 from logctl.admin.compaction.replicas import assigned_replicas, partitions_text, uncompacted_replicas
@@ -30,25 +30,67 @@ _TOPICS_ASSESSED: Final = 5
 _QUIET_MS: Final = 10_000
 
 
+@guards_records
+def begun_compaction_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the consequences for every topic that is compacted from now on, and `unchecked` for the topics in which
+    records without a key could not be looked for."""
+    advice = (
+        "make the change when the records can be read, for fewer topics at once, or with a login that may read them"
+    )
+    begun = {name: transition for name, transition in _changed(plan).items() if _begins_compaction(transition)}
+    for entry in _estimates(plan, session, list(begun), {}, begun):
+        if entry.kind == "unknown" and "topics" in entry.fields:
+            message = f"{entry.message}; compaction deletes all records without a key"
+            yield warning("unchecked", message, advice, topics=entry.fields["topics"])
+        else:
+            yield entry
+    hidden = (entry for entry in plan.transitions if entry.after.is_hidden and entry.source.kind != "topic")
+    if any(map(_begins_compaction, hidden)):
+        message = "topics that this user cannot read may be compacted too, and lose all records without a key"
+        yield warning("unchecked", message, advice)
+
+
 def compaction_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the consequences for topics that are compacted now or from now on, or that keep tombstones for less."""
+    """Yield the consequences for compacted topics that are triggered, or that keep tombstones for less."""
     triggered: dict[str, list[int]] = {}
     for step in plan.steps:
         if step.action in ("compaction.trigger", "compaction.hurry"):
             for topic, number in step.arguments["places"]:
                 triggered.setdefault(topic, []).append(number)
-    changed = {
+    changed = {name: transition for name, transition in _changed(plan).items() if not _begins_compaction(transition)}
+    topics, limit = [*triggered, *changed], plan.list_limit(_TOPICS_ASSESSED)
+    yield from _estimates(plan, session, topics[:limit], triggered, changed)
+    if rest := topics[limit:]:
+        yield unknown(f"the effect on the compaction of {join_names(rest)} was not estimated", topics=rest)
+
+
+def _changed(plan: Plan) -> dict[str, TopicTransition]:
+    """Return the existing topics that are compacted afterwards, and get another policy or age of tombstones."""
+    return {
         transition.after.name: transition
         for transition in net_transitions(plan.transitions)
         if transition.is_measurable and any(map(transition.changes, (_POLICY, _TOMBSTONE_AGE)))
         if "compact" in (transition.after.setting(_POLICY) or "")
     }
-    if not (topics := [*triggered, *changed]):
+
+
+def _begins_compaction(transition: TopicTransition) -> bool:
+    before, after = transition.before or transition.after, transition.after
+    return "compact" in (after.setting(_POLICY) or "") and "compact" not in (before.setting(_POLICY) or "")
+
+
+def _estimates(
+    plan: Plan,
+    session: Session,
+    topics: Sequence[str],
+    triggered: Mapping[str, Sequence[int]],
+    changed: Mapping[str, TopicTransition],
+) -> Iterator[Consequence]:
+    if not topics:
         return
-    limit = plan.list_limit(_TOPICS_ASSESSED)
-    cluster, positions = session.cluster, GroupPositions(session, topics[:limit])
-    metadata = cluster.refresh(session.deadline, topics[:limit])
-    entities = [Entity("topic", topic) for topic in topics[:limit]]
+    cluster, positions = session.cluster, GroupPositions(session, topics)
+    metadata = cluster.refresh(session.deadline, topics)
+    entities = [Entity("topic", topic) for topic in topics]
     described = describe_each(cluster, entities, session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE]).answers
     is_erasure = any(step.action == "compaction.prove" for step in plan.steps)
     by_name = {topic.name: topic for topic in metadata.topics}
@@ -68,8 +110,6 @@ def compaction_consequences(plan: Plan, session: Session) -> Iterator[Consequenc
         yield from _missed_tombstones(session, partitions, settings, positions)
 
     yield from estimated_in_time("the compaction", list(by_name), estimate, session.deadline)
-    if rest := topics[limit:]:
-        yield unknown(f"the effect on the compaction of {join_names(rest)} was not estimated", topics=rest)
 
 
 def absent_replica_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -150,14 +190,19 @@ def _removable(
     sample = sample_keys(session.cluster, topic, [number for _, number in partitions], with_oldest=True)
     waits, holds_all = _held(session, partitions, settings)
     if sample is None:
-        yield unknown(f"the records of topic {topic} cannot be read, so what compaction removes is unknown")
+        message = f"the records of topic {topic} cannot be read, so what compaction removes is unknown"
+        yield unknown(message, topics=[topic])
     elif sample.keyless:
         total = sample.records + sample.keyless
         message = (
             f"{sample.keyless:,} of {counted(total, 'sampled record')} of topic {topic} ({sample.keyless / total:.0%}) "
             "have no key: compaction deletes all such records, and brokers refuse writes without a key"
         )
-        yield warning("keyless-records", message, topic=topic, sampled=total, keyless=sample.keyless)
+        if is_trigger:
+            yield warning("keyless-records-compacted", message, topic=topic, sampled=total, keyless=sample.keyless)
+        else:
+            advice = f"keep {_POLICY}=delete until every producer writes keys and these records have expired"
+            yield warning("keyless-records", message, advice, topic=topic, sampled=total, keyless=sample.keyless)
     if holds_all:
         message = f"nothing can be removed now: all {holds_all.message}"
         yield holds_all._replace(message=message, severity=Severity.WARNING if is_trigger else Severity.NOTE)

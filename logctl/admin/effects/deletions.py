@@ -5,20 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, Severity, note, warning
+from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.retention import remote_only_text
+from logctl.admin.effects.service_topics import reset_advice
 from logctl.admin.effects.topic_budget import estimated_in_time
 from logctl.admin.groups.streams_applications import ApplicationTopic, application_topics
 from logctl.admin.groups.topic_readers import TopicReader
 from logctl.admin.groups.unread_records import GroupPositions, reason_of
 from logctl.admin.journal.team_topics import TEAM_TOPICS
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.partitions.partitions import parse_place
 from logctl.admin.partitions.unread import UnreadCount
 from logctl.admin.plugins import group_prefixes
+from logctl.admin.topics.changes import CREATED_EMPTY
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topic_use import last_use_ms
 from logctl.admin.topics.topic_writers import recent_writes
@@ -46,6 +48,31 @@ _Spans = dict[TopicPartition, tuple[int, int]]
 
 
 def deleted_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what the deleted topics hold, and the records that the undo of a topic's creation would delete."""
+    deleted = {step.arguments["name"] for step in plan.steps if step.action == "topic.delete"}
+    uncounted = deleted.intersection(plan.aims.get("topic", {}).get(CREATED_EMPTY, ()))
+    try:
+        for entry in _deletions(plan, session, len(deleted) if uncounted else plan.list_limit(_TOPICS_SHOWN)):
+            yield entry
+            topic, records = entry.fields.get("topic", ""), entry.fields.get("records")
+            if entry.kind == "topic-deleted" and topic in uncounted and records is not None:
+                uncounted.remove(topic)
+                if records:
+                    yield _later_records(topic, records)
+    except LogctlError as error:
+        yield unknown(f"some consequences could not be computed: {error.message}")
+    if topics := sorted(uncounted):
+        message = f"records may have been written to {with_noun('topic', topics)}, and could not be counted"
+        yield warning("unchecked", message, "repeat the undo when all partitions have a leader", topics=topics)
+
+
+def _later_records(topic: str, records: int) -> Consequence:
+    message = f"topic {topic} would be deleted with up to {counted(records, 'record')} written since its creation"
+    advice = f"keep the topic, or first copy its records: logctl record copy {topic} TARGET --create"
+    return warning("later-records-deleted", message, advice, topic=topic, records=records)
+
+
+def _deletions(plan: Plan, session: Session, limit: int) -> Iterator[Consequence]:
     """Yield the contents and the users of each deleted topic; of very many topics, those with readers first."""
     topics = [str(step.arguments["name"]) for step in plan.steps if step.action == "topic.delete"]
     if not topics:
@@ -54,8 +81,8 @@ def deleted_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequ
     resets_application = any(step.action.startswith("group.") for step in plan.steps)
     owners = {} if resets_application else application_topics(session.cluster, topics, session.deadline)
     topics.sort(key=lambda topic: (topic not in owners, not positions.members_by_group(topic)))
-    limit = plan.list_limit(_TOPICS_SHOWN)
     shown, rest = topics[:limit], topics[limit:]
+    yield from _running_applications(owners)
     commits_ms = _commit_times(session, {group for topic in shown for group in positions.of_topic(topic)})
     readers_shown = plan.list_limit(max(_READERS_SHOWN_MIN, _READERS_SHOWN // len(shown)))
 
@@ -74,6 +101,15 @@ def deleted_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequ
         count = f"{'at least ' if positions.doubt else ''}{len(read):,}"
         message = f"the plan also deletes {counted(len(rest), 'topic')}, {count} of them read by consumer groups"
         yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
+
+
+def _running_applications(owners: Mapping[str, ApplicationTopic]) -> Iterator[Consequence]:
+    """Yield a warning for each internal topic of a Kafka Streams application that has members."""
+    for topic, owner in sorted(owners.items()):
+        if owner.members:
+            message = f"the running Kafka Streams application {owner.application} needs its {owner.role} topic {topic}"
+            advice = reset_advice(owner.application)
+            yield warning("application-state", message, advice, topic=topic, application=owner.application)
 
 
 def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:

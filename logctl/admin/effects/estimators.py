@@ -6,6 +6,7 @@ from logctl.admin.changes.resource_kinds import Estimator
 from logctl.admin.effects.compaction import (
     absent_replica_consequences,
     active_segment_consequences,
+    begun_compaction_consequences,
     compaction_consequences,
     temporary_value_consequences,
     triggered_size_consequences,
@@ -28,6 +29,7 @@ from logctl.admin.effects.service_topics import application_topic_consequences, 
 from logctl.admin.effects.topics import (
     added_partition_consequences,
     batch_limit_consequences,
+    compacted_growth_consequences,
     new_topic_consequences,
     unsupported_setting_consequences,
     write_tolerance_consequences,
@@ -38,6 +40,7 @@ _OF_SETTINGS_FILES: Final = (
     broker_setting_consequences,
     write_tolerance_consequences,
     retention_consequences,
+    begun_compaction_consequences,
     compaction_consequences,
     batch_limit_consequences,
 )
@@ -54,6 +57,7 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
         broker_setting_consequences,
         write_tolerance_consequences,
         retention_consequences,
+        begun_compaction_consequences,
         compaction_consequences,
         batch_limit_consequences,
         default_consequences,
@@ -79,7 +83,9 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
         unsupported_setting_consequences,
         write_tolerance_consequences,
         added_partition_consequences,
+        compacted_growth_consequences,
         batch_limit_consequences,
+        begun_compaction_consequences,
         compaction_consequences,
     ),
 }

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, unknown, warning
+from logctl.admin.changes.consequence import Consequence, note, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, served_groups
@@ -15,7 +15,7 @@ _GROUP_TYPES: Final = {"group.version": "consumer", "share.version": "share", "s
 
 
 def feature_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield, for each feature that goes to level 0, the groups that use its protocol."""
+    """Yield, for each feature that goes to level 0, the groups that use its protocol; only a note if all are empty."""
     disabled = [
         resource.name
         for resource, _, after in plan.changes
@@ -32,6 +32,8 @@ def feature_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
                 f"{with_noun('group', groups, 5)}"
             )
             advice = "first restart their consumers with group.protocol=classic" if protocol == "consumer" else ""
-            yield warning("protocol-disabled", message, advice, feature=feature, groups=groups)
+            advice = advice or "first stop the members of these groups"
+            is_used = any(group.name in groups and group.state.lower() != "empty" for group in served.groups)
+            yield (warning if is_used else note)("protocol-disabled", message, advice, feature=feature, groups=groups)
     if served.failures:
         yield unknown(f"some brokers did not list their groups, so more groups may need {join_names(disabled)}")

@@ -49,4 +49,4 @@ def _at_risk(growth: TopicGrowth, reason: str, groups: Sequence[Group]) -> Conse
         advice = "first run `logctl config set --group GROUP share.auto.offset.reset=earliest`"
     elif growth.start_groups == "empty" and groups[0].members:
         advice = "use `--start-groups all` of `topic alter` or `state apply`, or the reset that the result gives"
-    return warning("records-skipped", message, advice, topic=growth.topic, groups=names)
+    return warning("first-records-skipped", message, advice, topic=growth.topic, groups=names)

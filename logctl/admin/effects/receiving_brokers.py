@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, Urgency, warning
+from logctl.admin.changes.consequence import Consequence, Urgency, guards_records, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.topic_transition import TopicState, TopicTransition
 from logctl.admin.configs.inheritance import BROKER_SETTINGS, BrokerDefaults
@@ -21,9 +21,11 @@ from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.partitions.partitions import partitions_now
 from logctl.client.admin.configs import Entity
 
+LEADER_DELETES_RECORDS: Final = "leader-deletes-records"
 _SETTINGS: Final = (*LIMITS, POLICY)
 
 
+@guards_records
 def moved_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the warnings for the brokers that get a replica, or become the preferred leader."""
     receivers = {
@@ -43,7 +45,8 @@ def moved_retention_consequences(plan: Plan, session: Session) -> Iterator[Conse
 
 
 def elected_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the warnings for the brokers that a preferred election makes leaders."""
+    """Yield the warnings for the brokers that a preferred election makes leaders. They do not refuse the election,
+    because the controller by default makes the same election within minutes."""
     handovers = {
         (resource.name.rpartition(":")[0], before["leader"], after["leader"])
         for resource, before, after in plan.changes
@@ -52,7 +55,7 @@ def elected_retention_consequences(plan: Plan, session: Session) -> Iterator[Con
     }
     reader = TopicReader(session)
     if handovers and _defaults_differ(reader):
-        yield from handover_warnings(handovers, reader)
+        yield from (entry._replace(kind=LEADER_DELETES_RECORDS) for entry in handover_warnings(handovers, reader))
 
 
 def _in_force(defaults: BrokerDefaults) -> dict[str, str]:

@@ -17,6 +17,7 @@ from logctl.admin.changes.consequence import Consequence, Severity, note, notes_
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.topic_transition import TopicTransition, net_transitions
 from logctl.admin.configs.losses import (
+    BY_RETENTION,
     LIMITS,
     POLICY,
     SHORT_RETENTION_MS,
@@ -24,7 +25,6 @@ from logctl.admin.configs.losses import (
     deleted_bytes,
     ends_tiering,
     future_loss_text,
-    retention_warnings,
 )
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.topic_budget import estimated_in_time
@@ -214,10 +214,11 @@ def deletion_by_limits(
     held = f"topic {topic} holds {size_text(sum(whole.values()))}"
     held += "" if has_sizes else " on disk (its size in remote storage is unknown)"
     fields: dict[str, object] = {"topic": topic, "records": records, "size_bytes": lost_bytes, "unread": {}}
+    fields["cause"] = BY_RETENTION
     later = _later_text(limits)
     if not (records or lost_bytes):
         message = f"{held}; the new retention deletes nothing now{later}"
-        return Consequence("records-deleted", Severity.NOTE, message, fields)
+        return Consequence("records-deleted", Severity.WARNING if later else Severity.NOTE, message, fields)
     unread = positions.unread({place: (cut.first, cut.offset) for place, cut in cuts.items()})
     lost = counted(records, "record")
     lost = lost if lost_bytes is None else f"{size_text(lost_bytes)} ({'at most' if is_compacted else 'about'} {lost})"
@@ -227,7 +228,7 @@ def deletion_by_limits(
         message += f": {size_text(lost_bytes - awaiting_bytes)} now, and {_awaiting_text(awaiting_bytes)}"
     message += f"; {unread.text}{later}"
     fields |= unread.fields
-    return Consequence("records-deleted", Severity.WARNING, message, fields, replaces=retention_warnings(topic, limits))
+    return Consequence("records-deleted", Severity.WARNING, message, fields)
 
 
 def _deletion_by_time(session: Session, topic: str, retention_ms: int, positions: GroupPositions) -> Consequence:
@@ -242,13 +243,10 @@ def _deletion_by_time(session: Session, topic: str, retention_ms: int, positions
     }
     records, unread = sum(end - first for first, end in spans.values()), positions.unread(spans)
     effect = f"up to {counted(records, 'record')}, in whole segments; {unread.text}" if records else "nothing now"
-    effect += _later_text({"retention.ms": retention_ms})
-    message = f"the size of topic {topic} cannot be read; the new retention deletes {effect}"
-    fields = {"topic": topic, "records": records, "size_bytes": None, **unread.fields}
-    if not records:
-        return Consequence("records-deleted", Severity.NOTE, message, fields)
-    replaced = retention_warnings(topic, ["retention.ms"])
-    return Consequence("records-deleted", Severity.WARNING, message, fields, replaces=replaced)
+    later = _later_text({"retention.ms": retention_ms})
+    message = f"the size of topic {topic} cannot be read; the new retention deletes {effect}{later}"
+    fields = {"topic": topic, "records": records, "size_bytes": None, "cause": BY_RETENTION, **unread.fields}
+    return Consequence("records-deleted", Severity.WARNING if records or later else Severity.NOTE, message, fields)
 
 
 def _later_text(limits: Mapping[str, int]) -> str:

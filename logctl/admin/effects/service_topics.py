@@ -12,6 +12,7 @@ from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.groups.streams_ownership import CHANGELOG
 from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.journal.team_topics import JOURNAL_TOPIC
+from logctl.admin.topics.changes import INTERNAL_TOPIC
 from logctl.admin.topics.service_topics import service_topics
 from logctl.common.system.shell_words import quote
 from logctl.tier.names import METADATA_TOPIC
@@ -20,14 +21,23 @@ _POLICY: Final = "cleanup.policy"
 
 
 def service_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield a warning for each harm."""
+    """Yield a warning for each harm. It does not refuse the plan if only the topic's name suggests a service, or if the
+    deletion takes back the topic's creation or precedes its restore."""
     harms = dict.fromkeys(_harms(plan))
     held = service_topics(session.cluster, {topic for topic, _ in harms}, session.deadline) if harms else {}
+    internal = {entry.fields["topic"] for entry in plan.consequences if entry.kind == INTERNAL_TOPIC}
+    deleted = {step.arguments["name"] for step in plan.steps if step.action == "topic.delete"}
+    remaining = {resource.name for resource, _, after in plan.changes if resource.kind == "topic" and after is not None}
     for topic, effect in harms:
         if topic in held and (content := held[topic].content):
             verb = "holds" if held[topic].is_certain else "may hold"
             message = f"topic {topic} {verb} {content.text}: {effect.format(**content._asdict())}"
-            yield warning("service-state", message, topic=topic, role=content.role)
+            if topic in internal:
+                yield warning(INTERNAL_TOPIC, message, topic=topic, role=content.role)
+            elif not held[topic].is_certain or (topic in deleted and (plan.undoes or topic in remaining)):
+                yield warning("service-topic", message, topic=topic, role=content.role)
+            else:
+                yield warning("service-state", message, topic=topic, role=content.role)
 
 
 def application_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -44,8 +54,16 @@ def application_topic_consequences(plan: Plan, session: Session) -> Iterator[Con
                 else "restores its state from these records"
             )
             message = f"topic {topic} {owner.text}; the application {harm}"
-            yield warning("application-state", message, topic=topic, application=owner.application)
+            if owner.members is None:
+                yield warning("application-topic", message, topic=topic, application=owner.application)
+            else:
+                advice = reset_advice(owner.application)
+                yield warning("application-state", message, advice, topic=topic, application=owner.application)
     yield from _of_grown_inputs(grown - internal.keys(), session)
+
+
+def reset_advice(application: str) -> str:
+    return f"first stop the application, and have it rebuild its state: logctl stream reset {quote(application)}"
 
 
 def _of_grown_inputs(topics: set[str], session: Session) -> Iterator[Consequence]:
@@ -66,8 +84,7 @@ def _of_grown_inputs(topics: set[str], session: Session) -> Iterator[Consequence
                 f"the Kafka Streams application {group} reads topic {topic}, and will fail at its next rebalance if "
                 "its internal topics have the old partition count"
             )
-            advice = f"stop the application first, and afterwards rebuild its state: logctl stream reset {quote(group)}"
-            yield warning("application-state", message, advice, topic=topic, application=group)
+            yield warning("application-state", message, reset_advice(group), topic=topic, application=group)
 
 
 def _harms(plan: Plan) -> Iterator[tuple[str, str]]:

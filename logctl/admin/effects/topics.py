@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -10,11 +11,14 @@ from logctl.admin.changes.consequence import Consequence, Severity, note, notes_
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.topic_transition import net_transitions
 from logctl.admin.compaction.superseded import sample_keys
+from logctl.admin.configs.losses import POLICY
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.topics.min_isr import tolerance_text
+from logctl.client.admin.configs import topic_configs
 from logctl.client.description import Support, Trait, description_of
+from logctl.client.positions import ranges
 
 _MIN_ISR: Final = "min.insync.replicas"
 _BATCH_LIMITS: Final = ("max.message.bytes", "segment.bytes")
@@ -98,18 +102,56 @@ def _kept_records(policy: str | None, retention_ms: int | None, retention_bytes:
 @notes_only
 def added_partition_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the share of keys whose new records go to another partition. Topics without keys have none."""
-    grown = [
-        (resource.name, before["partitions"], after["partitions"])
-        for resource, before, after in plan.changes
-        if resource.kind == "topic" and before and after and after.get("partitions", 0) > before.get("partitions", 0)
-    ]
-    for index, (topic, old, new) in enumerate(grown):
+    for index, (topic, old, new) in enumerate(_grown(plan)):
         sample = sample_keys(session.cluster, topic, range(old)) if index < _TOPICS_SAMPLED else None
         if sample is None or sample.records:
-            share = 1 - old / math.lcm(old, new)  # a hash h stays where h % old == h % new
+            share = _moved_share(old, new)
             message = f"with {new} partitions instead of {old}, about {share:.0%} of the keys of topic {topic} move"
             advice = f"with {2 * old} partitions, half of the keys stay" if new < 2 * old else ""
             yield note("keys-move", f"{message} to another partition", advice, topic=topic, share=round(share, 4))
+
+
+def compacted_growth_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield a warning for each compacted topic with records that gets partitions. Internal topics have a warning of
+    their own."""
+    grown = {topic: (old, new) for topic, old, new in _grown(plan) if not topic.startswith("__")}
+    if not grown:
+        return
+    described, _ = topic_configs(session.cluster, grown, session.deadline, [POLICY])
+    compacted = [
+        topic
+        for topic, configs in described.items()
+        if any(config.name == POLICY and "compact" in (config.value or "") for config in configs)
+    ]
+    if not compacted:
+        return
+    places = [(topic, number) for topic in compacted for number in range(grown[topic][0])]
+    held = Counter[str]()
+    for (topic, _), (first, end) in ranges(session.cluster, places, False, session.deadline).items():
+        held[topic] += end - first
+    for topic, records in sorted((+held).items()):
+        old, new = grown[topic]
+        message = (
+            f"topic {topic} is compacted and holds up to {counted(records, 'record')}: with {new} partitions, about "
+            f"{_moved_share(old, new):.0%} of its keys move, and no later value or tombstone replaces their old values"
+        )
+        advice = "create a topic with more partitions, and fill it with `logctl record copy`"
+        yield warning("keys-split", message, advice, topic=topic, records=records)
+
+
+def _grown(plan: Plan) -> list[tuple[str, int, int]]:
+    """Return each topic that gets partitions, with its old and its new number of partitions."""
+    deleted = {step.arguments["name"] for step in plan.steps if step.action == "topic.delete"}
+    return [
+        (resource.name, before["partitions"], after["partitions"])
+        for resource, before, after in plan.changes
+        if resource.kind == "topic" and resource.name not in deleted and before and after
+        if after.get("partitions", 0) > before.get("partitions", 0)
+    ]
+
+
+def _moved_share(old: int, new: int) -> float:
+    return 1 - old / math.lcm(old, new)  # a hash h stays where h % old == h % new
 
 
 def batch_limit_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:

@@ -94,7 +94,7 @@ class ResetRequest(NamedTuple):
     ) -> set[str]:
         topics = {topic for held in offsets.values() for topic, _ in held}
         matched = match_topics(self.patterns, topics, missing_ok=bool(self.topics), owner=owner)
-        warnings.extend(matched.warnings)
+        warnings.extend(entry.sentence for entry in matched.consequences)
         return set(matched.names)
 
     def _selected(

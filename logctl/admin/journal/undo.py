@@ -46,6 +46,7 @@ from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.unrecorded import unrecorded_settings
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.plugins import hooks
+from logctl.admin.topics.changes import undo_aims
 from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, PartialFailure, StalePlan, UsageError
 
@@ -91,6 +92,7 @@ class UndoPlan(NamedTuple):
             title=f"{undo.title}, to undo {record.plan_id}",
             undoes=record.plan_id,
             refusal=due.refusal,
+            aims={**undo.aims, **due.aims},
             consequences=(*undo.consequences, *due.not_undone),
             notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
         )
@@ -205,6 +207,7 @@ class UndoPlan(NamedTuple):
             consequences=not_undone((*left_out, *unrecorded, *vanished_warnings(plan, snapshot))),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
+            aims=undo_aims(plan),
             undoes=self.record.plan_id,
         )
         for kind in dict.fromkeys(change.resource.kind for change in changes):

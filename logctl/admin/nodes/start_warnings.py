@@ -114,7 +114,7 @@ def _node_losses(log_dir: Path, node_id: int, before: Mapping[str, str], after: 
     for topic, own in stored.configs.items():
         state = TopicState(topic, own=own, inherited=old)
         for loss in record_losses(TopicTransition(state, state._replace(inherited=new), source, edited)):
-            topics_by_loss.setdefault(loss, []).append(topic)
+            topics_by_loss.setdefault(loss.message, []).append(topic)
     change = ", ".join(f"{name} from {_shown(name, old[name])} to {_shown(name, new[name])}" for name in sorted(edited))
     return [
         f"this start changes the default of {change}: {loss.replace(str(source), _topics_text(topics))}"

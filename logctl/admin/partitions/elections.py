@@ -14,6 +14,7 @@ from enum import Enum
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -72,11 +73,21 @@ class Elect(NamedTuple):
         hopeless = {
             place: why for place, partition in candidates.items() if (why := self._why_not(partition, snapshot))
         }
-        warnings = tuple(f"partition {place_text(place)}: {why}" for place, why in hopeless.items())
+        unelected = tuple(
+            warning(
+                "leader-not-electable",
+                f"partition {place_text(place)}: {why}",
+                topic=place[0],
+                partition=place[1],
+                reason=why,
+            )
+            for place, why in hopeless.items()
+        )
         if not candidates:
             return Plan(title, notes=self._already(chosen))
         if len(hopeless) == len(candidates):
-            raise OperationFailed(f"no leader can be elected: {'; '.join(warnings[:_NAMED_AT_MOST])}", _HOPE)
+            reasons = "; ".join(entry.message for entry in unelected[:_NAMED_AT_MOST])
+            raise OperationFailed(f"no leader can be elected: {reasons}", _HOPE)
         named = self.places is not None
         elected = {place: partition for place, partition in candidates.items() if named or place not in hopeless}
         resources = tuple(_resource(place) for place in elected)
@@ -84,7 +95,7 @@ class Elect(NamedTuple):
             title,
             changes=tuple(self._change(place, partition) for place, partition in elected.items()),
             steps=(self._step(list(elected)),),
-            warnings=warnings,
+            consequences=unelected,
             wants=SnapshotRequest(resources=resources),
         )
 
@@ -179,7 +190,8 @@ def _state(partition: Partition) -> dict[str, Any]:
 
 def _election_effects(arguments: ElectArguments, context: StepContext) -> Iterator[Effect]:
     if arguments["kind"].lower() == "unclean":
-        yield Effect(warning=loss_sentence([(topic, number) for topic, number in arguments["partitions"]]))
+        places = [(topic, number) for topic, number in arguments["partitions"]]
+        yield Effect(warning=warning("unclean-election", loss_sentence(places), partitions=[*map(place_text, places)]))
         yield from on_each("topic", "partitions", Risk.DESTRUCTIVE, deletes=True)(arguments, context)
 
 

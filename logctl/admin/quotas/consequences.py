@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from logctl.admin.acls.principals import unknown_users
 from logctl.admin.changes.consequence import Consequence, Severity, note, warning
+from logctl.admin.changes.direct import is_direct
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -27,6 +28,7 @@ from logctl.admin.quotas.quotas import (
 )
 from logctl.security.quotas import CLIENT_ID, IP, USER, QuotaEntity, address, client, normalized, precedence
 
+QUOTA_UNUSED: Final = "quota-unused"
 _SHOWN: Final = 5
 _ABSENCES_SHOWN: Final = 3
 _NOUNS: Final = {USER: "user", CLIENT_ID: "client id", IP: "IP address"}
@@ -43,7 +45,7 @@ def quota_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     limited = [subject for subject, limits in changed.items() if any(limits.values())]
     yield from (_of_all_producers(subject) for subject in limited if _limits_all_producers(subject, changed[subject]))
     check = QuotaCheck(session, changed, quotas)
-    yield from check.obstacles.values()
+    yield from _obstacles(plan, check, changed)
     shown = list(changed)[: plan.list_limit(_SHOWN)]
     is_alone = len(changed) == 1 and not plan.state_files
     for subject in shown:
@@ -56,6 +58,12 @@ def quota_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from unknown_users(plan, session, users)
     traffic = _declared_traffic(check, shown) if plan.state_files else check.traffic(shown)
     yield from chain(check.stopped_consumers(), traffic, check.absences(changed)[: plan.list_limit(_ABSENCES_SHOWN)])
+
+
+def _obstacles(plan: Plan, check: QuotaCheck, changed: _Changes) -> Iterator[Consequence]:
+    """Yield the quotas that limit no client. That misses the aim only of a command that sets this one quota."""
+    is_aim = is_direct(plan, "quota") and len(changed) == 1
+    return (entry if is_aim else entry._replace(kind=QUOTA_UNUSED) for entry in check.obstacles.values())
 
 
 def _declared_traffic(check: QuotaCheck, subjects: list[Subject]) -> Iterator[Consequence]:
@@ -75,9 +83,9 @@ def check_quotas(plan: Plan, session: Session) -> Iterator[Remains]:
     if not any(any(limits.values()) for limits in asked.values()):
         return
     check = QuotaCheck(session, asked, _quotas_after(asked, session))
-    yield from map(Remains, check.obstacles.values())
+    yield from map(Remains, _obstacles(plan, check, asked))
     absences = check.absences(_changes(plan) if plan.state_files else asked)[: plan.list_limit(_ABSENCES_SHOWN)]
-    previewed = {entry.kind for entry in plan.consequences or ()}
+    previewed = {entry.kind for entry in plan.consequences}
     for entry in (entry for entry in chain(check.stopped_consumers(), absences) if entry.kind not in previewed):
         if entry.severity is Severity.WARNING:
             yield Remains(entry)

@@ -14,6 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -363,9 +364,12 @@ class ImportQuotas(NamedTuple):
 def _quota_effects(arguments: QuotaArguments, context: StepContext) -> Iterator[Effect]:
     for key, value in arguments["limits"].items():
         if value is not None and key in LIMITS and LIMITS[key].unit == "bytes" and is_small_rate(value):
-            yield Effect(Risk.DISRUPTIVE, small_rate_warning(key, value, "a client"))
+            message = small_rate_warning(key, value, "a client")
+            yield Effect(Risk.DISRUPTIVE, warning("limit-tiny", message, limit=key, value=value))
     if any(arguments["limits"].values()):
-        yield from (Effect(warning=str(doubt)) for doubt in quota_mismatches(subject_from(arguments["entity"]).parts))
+        subject = subject_from(arguments["entity"])
+        for mismatch in quota_mismatches(subject.parts):
+            yield Effect(warning=warning("name-unmatchable", str(mismatch), entity=str(subject)))
 
 
 def _limits_text(limits: Mapping[str, float | None]) -> str:

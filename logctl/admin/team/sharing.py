@@ -107,7 +107,9 @@ class UnshareJournal(NamedTuple):
         parts: list[Operation] = [ReadyPlan(rules_plan(session, None))] if RULES_TOPIC in snapshot.topics else []
         if snapshot.states.get(SHARING) == {"shared": True}:
             parts.append(ReadyPlan(switch_plan(shared=False)))
-        return CombinedOperation(title, (*parts, DeleteTopics((JOURNAL_TOPIC, STATE_TOPIC), if_exists=True)))
+        return CombinedOperation(
+            title, (*parts, DeleteTopics((JOURNAL_TOPIC, STATE_TOPIC), if_exists=True, internal=True))
+        )
 
 
 def _require_rights(session: Session, verb: str, topics: Sequence[str], operations: Sequence[str]) -> None:
@@ -125,7 +127,7 @@ def _adoption(topic: Topic, needed: CreateTopic) -> Operation:
         shape = "partition count {} and cleanup.policy={}"
         raise OperationFailed(
             f"topic {topic.name} exists with {shape.format(*present)}, but the journal needs {shape.format(*wanted)}",
-            f"if nothing uses the topic, run {Command(t'topic delete {topic.name}')}, and repeat this command",
+            f"if nothing uses the topic, run {Command(t'topic delete {topic.name} --internal')}, and then try again",
         )
     remark = f"topic {topic.name} exists, and is used with its settings; entries of other clusters there are ignored"
     return ReadyPlan(Plan(f"use topic {topic.name}", consequences=(warning("team-topic-settings", remark),)))

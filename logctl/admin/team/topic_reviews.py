@@ -48,7 +48,7 @@ def review_creation(arguments: CreateTopicArguments) -> Operation:
 
 @reviews(delete)
 def review_deletion(arguments: DeleteTopicArguments) -> Operation:
-    return DeleteTopics((arguments["name"],), if_exists=True, internal=True)
+    return DeleteTopics((arguments["name"],), if_exists=True)
 
 
 @reviews(grow)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence_classes import allowed_kinds
 from logctl.admin.changes.operation import Operation, Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.changes import ChangeSettings
@@ -24,10 +25,13 @@ class AlterTopic(NamedTuple):
     assignment: tuple[tuple[int, ...], ...] = ()
     settings: Mapping[str, str | None] = MappingProxyType({})
     start_groups: str | None = None
+    allowed: tuple[str, ...] = ()
+    """The kinds of harm that the command allows."""
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
         check_name(self.name)
+        allowed_kinds(self.allowed)
         if self.total is None and not self.settings:
             raise UsageError(
                 "no change was specified: give --partitions, --replication-factor, --config or --delete-config"
@@ -44,7 +48,7 @@ class AlterTopic(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         plans = [operation.plan(snapshot) for operation in self._parts()]
-        plan = merge_plans(f"alter topic {self.name}", plans)
+        plan = merge_plans(f"alter topic {self.name}", plans).allowing(*allowed_kinds(self.allowed))
         return plan._replace(wants=SnapshotRequest((self.name,), configs=bool(self.settings)))
 
     def _parts(self) -> list[Operation]:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
-from typing import Any, NamedTuple, NotRequired, TypedDict
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import same_value
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.effect import Effect, StepContext, TopicChange, on_each
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.matched_topics import match_topics
@@ -33,9 +34,13 @@ from logctl.client.deadline import Deadline, wait_until
 from logctl.client.description import refuse_broken_api
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
-from logctl.common.errors import AlreadyExists, Declined, LogctlError, StalePlan, UsageError
+from logctl.common.errors import AlreadyExists, LogctlError, StalePlan, UsageError
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire.primitives import ZERO_UUID, uuid_from_text
+
+INTERNAL_TOPIC: Final = "internal-topic"
+CREATED_EMPTY: Final = "created_empty"
+_WRITING_NO_RECORDS: Final = ("topic", "config", "acl", "quota", "user")
 
 
 class TopicArguments(TypedDict):
@@ -134,16 +139,19 @@ class CreateTopic(NamedTuple):
             )
         state = existing.state()
         nouns = {"partitions": "partition count", "replication_factor": "replication factor"}
-        differences = [
-            f"topic {self.name} has {nouns[key]} {state[key]}, not the requested {wanted}"
+        differences = {
+            key: f"topic {self.name} has {nouns[key]} {state[key]}, not the requested {wanted}"
             for key, wanted in self._after().items()
             if not isinstance(wanted, Mapping) and state[key] not in (0, wanted)
-        ] + [
-            f"topic {self.name} has {key}={state['configs'].get(key, '(default)')}, not the requested {key}={value}"
+        } | {
+            key: f"topic {self.name} has {key}={state['configs'].get(key, '(default)')}, "
+            f"not the requested {key}={value}"
             for key, value in self.configs.items()
             if not same_value(key, snapshot.types.get(key, "unknown"), state["configs"].get(key), value)
-        ]
-        return Plan(title, notes=(f"topic {self.name} already exists",), warnings=tuple(differences))
+        }
+        return Plan(title, notes=(f"topic {self.name} already exists",)).with_consequences(
+            warning("topic-differs", message, topic=self.name, field=key) for key, message in differences.items()
+        )
 
     def _after(self) -> dict[str, Any]:
         after: dict[str, Any] = {}
@@ -184,9 +192,10 @@ class CreateTopic(NamedTuple):
 def _creation_effects(arguments: CreateTopicArguments, context: StepContext) -> Iterator[Effect]:
     name = arguments["name"]
     if "." in name and "_" in name:
-        yield Effect(warning="a topic name with both '.' and '_' can collide with another topic in metric names")
+        message = "a topic name with both '.' and '_' can collide with another topic in metric names"
+        yield Effect(warning=warning("metric-names-collide", message, topic=name))
     for transition in context.transitions:
-        yield from (Effect(warning=sentence) for sentence in short_retention_warnings(name, transition.after.own))
+        yield from (Effect(warning=entry) for entry in short_retention_warnings(name, transition.after.own))
         yield from topic_effects(transition)
 
 
@@ -221,7 +230,7 @@ def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outc
 
 class DeleteTopics(NamedTuple):
     """Delete topics with everything in them: those named, and those that match a shell pattern or `regex`. The
-    cluster's own topics are safe from it unless `internal`."""
+    patterns select internal topics only with `internal`, which also allows their deletion."""
 
     names: tuple[str, ...]
     if_exists: bool = False
@@ -250,18 +259,14 @@ class DeleteTopics(NamedTuple):
         matched = match_topics(
             self.patterns, snapshot.topics, named=named, internal=spared, regex=self.regex, missing_ok=self.if_exists
         )
-        if refused := [name for name in named if name in spared and name not in TEAM_TOPICS]:
-            raise _not_ours(refused[0])
         present = [snapshot.topics[name] for name in matched.names]
         return Plan(
             self._title(present),
             changes=tuple(Change(Resource("topic", topic.name), _brief(topic), None) for topic in present),
             steps=tuple(_deletion(topic) for topic in present),
             notes=(*(f"topic {name} does not exist" for name in absent), *matched.notes),
-            warnings=(
-                *matched.warnings,
-                *(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
-            ),
+            consequences=(*matched.consequences, *(_internal(topic.name) for topic in present if topic.internal)),
+            allowed=frozenset([INTERNAL_TOPIC] if self.internal else ()),
             wants=SnapshotRequest(tuple(topic.name for topic in present)),
         )
 
@@ -276,8 +281,17 @@ class DeleteTopics(NamedTuple):
         return "delete " + (f"topic {only}" if only is not None else counted(len(present), "topic"))
 
 
-def _not_ours(name: str) -> Declined:
-    return Declined(f"topic {name} is an internal topic", "add --internal to delete an internal topic")
+def _internal(name: str) -> Consequence:
+    return warning(INTERNAL_TOPIC, f"topic {name} is an internal topic", topic=name)
+
+
+def undo_aims(plan: Plan) -> dict[str, Any]:
+    """Return the aims of the plan's undo: the topics that the plan has created without records. Any record in such a
+    topic was written later, so the undo does not name its loss."""
+    is_declaration = all(step.action.partition(".")[0] in _WRITING_NO_RECORDS for step in plan.steps)
+    created = [step.arguments["name"] for step in plan.steps if step.action == create.name]
+    topics = [name for name in created if name not in TEAM_TOPICS] if is_declaration or plan.state_files else []
+    return {"topic": {CREATED_EMPTY: topics}} if topics else {}
 
 
 def _brief(topic: Topic) -> dict[str, Any]:

@@ -7,6 +7,7 @@ from contextlib import nullcontext
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic
 from logctl.admin.contexts.session import ClusterTarget, Session
@@ -69,12 +70,18 @@ class CloneTopic(NamedTuple):
             if_not_exists=self.if_not_exists,
         )
         plan = create.plan(snapshot)
-        notes = tuple(
-            f"the clone {self.target} does not get the setting {name} of topic {self.source}: "
-            f"this setting {_NOT_COPIED[name]}"
+        differences = [
+            warning(
+                "setting-not-cloned",
+                f"the clone {self.target} does not get the setting {name} of topic {self.source}: "
+                f"this setting {_NOT_COPIED[name]}",
+                topic=self.target,
+                setting=name,
+            )
             for name in left
-        )
+        ]
         if original.unequal_replicas and self.replication_factor is None:
-            notes += (f"{original.unequal_replicas}; without --replication-factor, the clone gets the lowest count",)
-        warnings = (*plan.warnings, *notes) if plan.steps else plan.warnings
-        return plan._replace(title=f"clone topic {self.source} as {self.target}", warnings=warnings)
+            message = f"{original.unequal_replicas}; without --replication-factor, the clone gets the lowest count"
+            differences.append(warning("clone-factor-lowest", message, topic=self.target))
+        plan = plan._replace(title=f"clone topic {self.source} as {self.target}")
+        return plan.with_consequences(differences) if plan.steps else plan

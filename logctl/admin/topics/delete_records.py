@@ -19,6 +19,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe_topics
@@ -120,7 +121,7 @@ class Trim(NamedTuple):
             notes=tuple(so)
             if len(so) <= _NAMED_AT_MOST
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
-            warnings=_emptied([place for place, (cut, seen) in cuts.items() if cut == seen["end"]]),
+            consequences=_emptied([place for place, (cut, seen) in cuts.items() if cut == seen["end"]]),
             wants=SnapshotRequest(tuple(compacted), resources=tuple(map(_log, cuts))),
         ).with_implied_changes()
 
@@ -131,10 +132,19 @@ def with_policy(step: Step, own: OwnSettings) -> Step:
     return step._replace(sentence=sentence, arguments={**step.arguments, "own_settings": dict(own)})
 
 
-def _emptied(places: list[TopicPartition]) -> tuple[str, ...]:
+def _emptied(places: list[TopicPartition]) -> tuple[Consequence, ...]:
     if len(places) > _NAMED_AT_MOST:
-        return (f"every record of {len(places)} partitions will be deleted",)
-    return tuple(f"every record of partition {place_text(place)} will be deleted" for place in places)
+        message = f"every record of {len(places)} partitions will be deleted"
+        return (warning("partitions-emptied", message, partitions=[*map(place_text, places)]),)
+    return tuple(
+        warning(
+            "partitions-emptied",
+            f"every record of partition {place_text(place)} will be deleted",
+            topic=place[0],
+            partition=place[1],
+        )
+        for place in places
+    )
 
 
 def _log(place: TopicPartition) -> Resource:

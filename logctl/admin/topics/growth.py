@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import ResumedStep, action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext, TopicChange
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
@@ -122,12 +123,16 @@ class AddPartitions(NamedTuple):
 def _growth_effects(arguments: AddPartitionsArguments, context: StepContext) -> Iterator[Effect]:
     """Yield what more partitions mean for the topic's keys."""
     name = arguments["name"]
-    remapped = (
+    if name in _LOST_BY_GROWTH:
+        message = f"{_LOST_BY_GROWTH[name]}, and partitions cannot be removed"
+        advice = "to spread the topic over more brokers, move its partitions with `logctl reassign move`"
+        yield Effect(Risk.DESTRUCTIVE, warning("service-state", message, advice, topic=name), Resource("topic", name))
+        return
+    message = (
         f"after partitions are added to topic {name}, new records may go to a different partition than earlier records "
-        "with the same key"
+        "with the same key, and partitions cannot be removed"
     )
-    warning = f"{_LOST_BY_GROWTH.get(name, remapped)}, and partitions cannot be removed"
-    yield Effect(Risk.DESTRUCTIVE if name in _LOST_BY_GROWTH else Risk.DISRUPTIVE, warning, Resource("topic", name))
+    yield Effect(Risk.DISRUPTIVE, warning("keys-remapped", message, topic=name), Resource("topic", name))
 
 
 def add_partitions(session: Session, arguments: AddPartitionsArguments, dry: bool) -> dict[Any, Any]:

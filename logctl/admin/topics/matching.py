@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.matched_topics import MatchedTopics, match_topics
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
@@ -101,10 +102,12 @@ class _WithRemarks(NamedTuple):
         return self.operation.wants()
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        plan, (_, skipped, warnings) = self.operation.plan(snapshot), self.matched
+        plan, (_, skipped, suspect) = self.operation.plan(snapshot), self.matched
         if plan.steps:  # a change that runs without a preview shows no notes
-            return plan._replace(warnings=(*warnings, *skipped, *plan.warnings))
-        return plan._replace(notes=(*skipped, *plan.notes), warnings=(*warnings, *plan.warnings))
+            suspect += tuple(warning("topics-skipped", sentence) for sentence in skipped)
+        else:
+            plan = plan._replace(notes=(*skipped, *plan.notes))
+        return plan._replace(consequences=(*suspect, *plan.consequences))
 
 
 def for_topics(

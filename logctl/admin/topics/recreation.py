@@ -27,7 +27,7 @@ def check_deleted_topics(plan: Plan, session: Session) -> Iterator[Remains]:
     }
     written = {
         entry.fields["topic"]
-        for entry in plan.consequences or ()
+        for entry in plan.consequences
         if entry.kind == "topic-written" and entry.fields["auto_create"] is not False
         if entry.fields["last_ms"] - entry.fields["first_ms"] >= _SUSTAINED_MS
     }
@@ -40,7 +40,7 @@ def check_deleted_topics(plan: Plan, session: Session) -> Iterator[Remains]:
                 del deleted[name]
                 message = f"a client has created topic {name} again, with {counted(len(topic.partitions), 'partition')}"
                 advice = f"stop the topic's clients, then run: logctl topic delete {name}"
-                yield Remains(warning("topic-recreated", message, advice, topic=name))
+                yield Remains(warning("deleted-topic-exists", message, advice, topic=name))
         if watch.expired or written.isdisjoint(deleted):
             return
         watch.pause(_POLL_S)

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from logctl.admin.changes.config_values import entries_of
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
@@ -17,12 +18,13 @@ def trim_effects(arguments: Mapping[str, Any], context: StepContext) -> Iterator
     for topic in dict.fromkeys(cut[0] for cut in arguments["cuts"]):
         is_compacted = "own_settings" in arguments or _is_compacted(topic, context)
         loss = "keys whose newest record is deleted lose their only value"
-        warning = ""
+        yield Effect(Risk.DESTRUCTIVE, resource=Resource("topic", topic), deletes=True)
         if is_compacted:
-            warning = f"topic {topic} is compacted: {loss}; `logctl compact trigger {topic}` keeps every key"
+            advice = f"`logctl compact trigger {topic}` keeps every key"
+            yield Effect(warning=warning("keys-trimmed", f"topic {topic} is compacted: {loss}", advice, topic=topic))
         elif is_compacted is None:
-            warning = f"the cleanup.policy of topic {topic} cannot be read: if the topic is compacted, {loss}"
-        yield Effect(Risk.DESTRUCTIVE, warning, Resource("topic", topic), deletes=True)
+            message = f"the cleanup.policy of topic {topic} cannot be read: if the topic is compacted, {loss}"
+            yield Effect(warning=warning("keys-trimmed", message, topic=topic))
 
 
 def _is_compacted(topic: str, context: StepContext) -> bool | None:

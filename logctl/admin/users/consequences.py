@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.explanations import acl_command
-from logctl.admin.acls.kept_access import planned_rules
+from logctl.admin.acls.kept_access import OPERATOR_LOCKED_OUT, planned_rules
 from logctl.admin.acls.rules import Filter
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
@@ -37,9 +37,13 @@ def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     changes = [change for change in plan.changes if change.resource.kind == "user"]
     deleted = [change.resource.name for change in changes if change.after is None]
     created = [change.resource.name for change in changes if change.before is None]
-    for resource, before, _ in changes:
+    for resource, before, after in changes:
         had_password = before is not None and any(before["mechanisms"].values())
         if had_password and f"User:{resource.name}" == session.cluster.client.principal:
+            if after is None:
+                message = f"you are logged in as user {resource.name}, and could not log in again"
+                yield warning(OPERATOR_LOCKED_OUT, message, "log in as another administrator", user=resource.name)
+                continue
             message = f"you are logged in as user {resource.name}: your next login may fail"
             if place := session.cluster.client.password_place:
                 message += f" until you update the login in {place}"

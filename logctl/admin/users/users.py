@@ -12,6 +12,7 @@ from typing import Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.acls.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -178,15 +179,19 @@ class CreateUser(NamedTuple):
         step = Step(
             set_password.name, sentence, credential.arguments(self.name, mechanisms), about=(resource,), undo=undo
         )
-        warnings = _not_enabled(mechanisms, snapshot)
+        plan = Plan(f"create user {self.name}", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
+        return plan.with_consequences((*_not_enabled(mechanisms, snapshot), *self._name_warnings(snapshot)))
+
+    def _name_warnings(self, snapshot: Snapshot) -> Iterator[Consequence]:
         if self.name == NODE_USER:
-            warnings += (f"{NODE_USER} is reserved for logctl's nodes, which refuse SCRAM logins with this name",)
+            message = f"{NODE_USER} is reserved for logctl's nodes, which refuse SCRAM logins with this name"
+            yield warning("name-unmatchable", message, user=self.name)
         elif self.name.lower().startswith("user:"):
-            warnings += (f"ACLs for User:{self.name[5:]} do not apply to this user: write the name without its type",)
+            message = f"ACLs for User:{self.name[5:]} do not apply to this user: write the name without its type"
+            yield warning("name-unmatchable", message, user=self.name)
         elif f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
-            warnings += (f"User:{self.name} is in super.users: this user has full access, regardless of ACLs",)
-        wants = SnapshotRequest(resources=(resource,))
-        return Plan(f"create user {self.name}", changes=(change,), steps=(step,), warnings=warnings, wants=wants)
+            message = f"User:{self.name} is in super.users: this user has full access, regardless of ACLs"
+            yield warning("super-user-created", message, user=self.name)
 
     def _unchanged(self, mechanisms: Iterable[str]) -> Plan:
         wanted = self.credential.mechanism
@@ -194,7 +199,9 @@ class CreateUser(NamedTuple):
         return Plan(
             f"create user {self.name}",
             notes=(f"user {self.name} already exists, and keeps its password",),
-            warnings=(lacking,) if wanted and wanted not in mechanisms else (),
+            consequences=(warning("password-missing", lacking, user=self.name),)
+            if wanted and wanted not in mechanisms
+            else (),
         )
 
 
@@ -220,20 +227,21 @@ class AlterUser(NamedTuple):
         before = {"mechanisms": {name: user.mechanisms.get(name) for name in mechanisms}}
         change = Change(resource, before, {"mechanisms": dict.fromkeys(mechanisms, credential.iterations)})
         fresh = mechanisms[0] not in user.mechanisms
-        undo, warnings = None, _not_enabled(mechanisms, snapshot)
+        undo, consequences = None, _not_enabled(mechanisms, snapshot)
         if fresh:
             arguments = DeleteUserArguments(name=self.name, mechanisms=mechanisms)
             undo = Undo(delete.name, f"delete the {mechanisms[0]} password of user {self.name}", arguments)
         kept = ", ".join(name for name in user.mechanisms if name not in mechanisms)
         if kept and not self.is_new_user:
-            warnings += (f"the old password for {kept} stays valid until it is deleted or replaced",)
+            message = f"the old password for {kept} stays valid until it is deleted or replaced"
+            consequences += (warning("old-password-stays", message, user=self.name),)
         article = "a" if fresh else "a new"
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
         step = Step(
             set_password.name, sentence, credential.arguments(self.name, mechanisms), about=(resource,), undo=undo
         )
         wants = SnapshotRequest(resources=(resource,))
-        return Plan(f"alter user {self.name}", changes=(change,), steps=(step,), warnings=warnings, wants=wants)
+        return Plan(f"alter user {self.name}", (change,), (step,), consequences=consequences, wants=wants)
 
 
 class DeleteUser(NamedTuple):
@@ -265,8 +273,8 @@ class DeleteUser(NamedTuple):
             return Plan(title, notes=notes)
         plan = self._deletion(user, going, notes)
         if f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
-            warning = f"User:{self.name} is in super.users: administrators and services may depend on this login"
-            return plan._replace(warnings=(warning,))
+            message = f"User:{self.name} is in super.users: administrators and services may depend on this login"
+            return plan.with_consequences([warning("super-user-deleted", message, user=self.name)])
         return plan
 
     def _deletion(self, user: User, going: list[str], notes: tuple[str, ...]) -> Plan:
@@ -307,12 +315,13 @@ def _described(mechanisms: Sequence[str], credential: Credential) -> str:
     return f"{' and '.join(mechanisms)}, {credential.iterations} iterations"
 
 
-def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ...]:
+def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[Consequence, ...]:
     """Return the warning about a password that no listener asks for, on a cluster that has SCRAM logins."""
     enabled = _enabled(snapshot)
     if not enabled or set(mechanisms) & set(enabled):
         return ()
-    return (f"{mechanisms[0]} is not in sasl.enabled.mechanisms: to log in, the user needs a {enabled[0]} password",)
+    message = f"{mechanisms[0]} is not in sasl.enabled.mechanisms: to log in, the user needs a {enabled[0]} password"
+    return (warning("mechanism-disabled", message, mechanism=mechanisms[0]),)
 
 
 # -- the actions of the steps ------------------------------------------------------------------------------------------

@@ -28,6 +28,7 @@ def run(given: GivenOptions) -> int:
     given.need("offset-json-file", "bootstrap-server")
     path = given.text("offset-json-file") or ""
     with connected(given, "deleteRecords") as session:
+        from logctl.admin.changes.consequence import Source
         from logctl.admin.topics.delete_records import OffsetBeyondEnd, TrimAsListed, read_cuts
         from logctl.client.admin.partition_offsets import spots_at
         from logctl.wire.special_timestamps import EARLIEST
@@ -39,7 +40,7 @@ def run(given: GivenOptions) -> int:
         for place, offset in cuts.items():
             try:
                 plan = carry_out(session, TrimAsListed({place: offset}), "logctl topic trim").plan
-                warnings.update(plan.assessed_warnings)
+                warnings.update(entry.sentence for entry in plan.consequences if entry.source is Source.ASSESSMENT)
             except OffsetBeyondEnd:
                 refused[place] = _BEYOND
             except LogctlError as error:

@@ -41,7 +41,7 @@ _ACCESS: Final = (
     "acl preset consumer --principal User:shipping --topic orders --topic inventory --group shipping -y",
     "acl preset consumer --principal User:billing --topic payments --group billing -y",
     *(f"user create {user} --password env:{_PASSWORD_VARIABLE}" for user in ("checkout", "shipping", "billing")),
-    "quota set consumer_byte_rate=5MiB --user billing -y",
+    "quota set consumer_byte_rate=5MiB --user billing --allow quota-without-logins -y",
 )
 _STATEMENTS: Final = """
 CREATE STREAM postings (account VARCHAR, amount DOUBLE) WITH (KAFKA_TOPIC = 'ledger', VALUE_FORMAT = 'JSON');

@@ -357,7 +357,7 @@ def test_the_hints_of_refusals_work_as_printed_and_repeat_no_record(site, flags)
     refusal = site(line, 1)
     site(f"{line} --skip-record 0:3", 2)
     finished = run_hint(run_hint(refusal, 1))
-    site(f"config set --topic {target} max.message.bytes=1MiB -y")
+    site(f"config set --topic {target} max.message.bytes=1MiB -y --allow batches-refused")
     site(line, 0 if "group" in flags else 5)
     assert site.values(target) == [2, 3, 5, 6, 8, 10]
     run_hint(finished)

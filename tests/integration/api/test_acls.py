@@ -11,9 +11,10 @@ REVOKE = """
 name: revoke
 description: Remove a user.
 steps:
-  - {change: acl revoke, with: {principal: "User:old"}}
+  - {change: acl revoke, with: {principal: "User:old"}, allow: [opened-to-everyone, access-open]}
   - {change: user delete, with: {user: old}}
 """
+FIRST_AND_LAST = ["others-locked-out", "opened-to-everyone"]
 
 
 @pytest.fixture(scope="module")
@@ -31,17 +32,17 @@ def kafka(node):
 def test_a_shared_acl_belongs_to_the_plan_that_is_applied_first(kafka):
     producer, repeated = (kafka.acl.preset_producer(principal="User:a", topic="a") for _ in range(2))
     consumer = kafka.acl.preset_consumer(principal="User:a", topic="a", group="a")
-    producer.apply(yes=True)
+    producer.apply(yes=True, allow=FIRST_AND_LAST)
     of_producer = kafka.acl.list()
-    assert not repeated.apply(yes=True).changed
-    kafka.undo(consumer.apply(yes=True).id).apply(yes=True)
+    assert not repeated.apply(yes=True, allow=FIRST_AND_LAST).changed
+    kafka.undo(consumer.apply(yes=True, allow=FIRST_AND_LAST).id).apply(yes=True, allow=FIRST_AND_LAST)
     assert kafka.acl.list() == of_producer
     assert "no ACL" in kafka.acl.revoke(principal="User:misspelled").apply().notes[0]
 
 
 def test_a_user_does_not_leave_behind_what_an_earlier_step_revokes(kafka, tmp_path):
     kafka.user.create("old", password=api.Secret("oranges")).apply()
-    kafka.acl.preset_producer(principal="User:old", topic="old").apply(yes=True)
+    kafka.acl.preset_producer(principal="User:old", topic="old").apply(yes=True, allow=FIRST_AND_LAST)
     (tmp_path / "revoke.yaml").write_text(REVOKE)
     assert "leaves behind" in kafka.user.delete("old").preview()
     assert "leaves behind" not in kafka.playbook.run(tmp_path / "revoke.yaml").preview()
@@ -49,7 +50,9 @@ def test_a_user_does_not_leave_behind_what_an_earlier_step_revokes(kafka, tmp_pa
 
 def test_an_export_claims_no_scope_in_which_topics_may_be_hidden(kafka, node):
     kafka.topic.create(["open.a", "secret.a"]).apply()
-    kafka.acl.preset_producer(principal="User:b", topic=["secret.", "empty."], pattern="prefixed").apply(yes=True)
+    kafka.acl.preset_producer(principal="User:b", topic=["secret.", "empty."], pattern="prefixed").apply(
+        yes=True, allow=FIRST_AND_LAST
+    )
     for pattern, scope in (("*", {}), ("empty.*", {}), ("open.*", {"topics": ["open.*"]})):
         done = node.logctl("state", "export", "--topic", pattern, "-o", "json")
         assert (done.code, done.json["scope"], "may be missing" in done.err) == (0, scope, not scope)

@@ -16,6 +16,7 @@ PASSWORD = "--password", "env:P", "-y"
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScramNode]:
     settings = {"super.users": "User:ANONYMOUS;User:root;User:chief", "delegation.token.secret.key": "key"}
+    settings["allow.everyone.if.no.acl.found"] = "false"
     with scram_node(tmp_path_factory.mktemp("node"), settings) as running:
         yield running
 
@@ -131,7 +132,8 @@ def consequences(node: ScramNode, line: str) -> dict[str, dict]:
 def test_a_deleted_user_names_what_stays_and_the_commands_that_remove_it(node: ScramNode) -> None:
     node.logctl("user", "create", "gil", *PASSWORD, P="secret")
     for line in (
-        "acl grant --principal User:gil --deny-principal User:gil --operation read --topic of-gil",
+        "acl grant --principal User:gil --deny-principal User:gil --operation read --topic of-gil "
+        "--allow access-withheld",
         "quota set request_percentage=50 --user gil --client-defaults",
     ):
         assert node.logctl(*line.split(), "-y").code == 0
@@ -149,9 +151,11 @@ def test_a_deleted_user_names_what_stays_and_the_commands_that_remove_it(node: S
 def test_a_revocation_names_the_acl_that_still_allows_the_access(node: ScramNode) -> None:
     for line in ("--principal User:hal --topic ledger", "--principal User:* --topic led --pattern prefixed"):
         node.logctl("acl", "grant", "--operation", "read", *line.split(), "-y")
-    revoked = consequences(node, "acl revoke --principal User:hal")
+    assert node.logctl("acl", "revoke", "--principal", "User:hal", "-y").code == 5
+    revoked = consequences(node, "acl revoke --principal User:hal --allow access-kept")
     assert revoked["access-kept"]["fields"]["decided_by"] == "allow User:* read on topic prefix led"
     assert revoked["access-lost"]["fields"]["changes"] == []
+    node.logctl("acl", "revoke", "--principal", "User:*", "-y")
 
 
 def test_a_revocation_points_to_the_option_for_deny_acls(node: ScramNode) -> None:
@@ -192,4 +196,4 @@ def test_a_token_of_a_deleted_user_is_named_and_still_logs_in(node: ScramNode, t
     node.logctl("user", "delete", "jo", "-y")
     assert node.logctl("topic", "list", *cluster.split(), "--command-config", str(tmp_path / "token")).code == 0
     assert "token-logins-end" in consequences(node, f"token expire {token} {login}")
-    assert "own-login-changed" in consequences(node, f"user delete chief {login}")
+    assert "operator-locked-out" in consequences(node, f"user delete chief {login} --allow operator-locked-out")

@@ -4,6 +4,7 @@ import json
 from datetime import timedelta
 
 import pytest
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.clusters.node import running_node
 from support.dashboard import dashboard
 from support.team import Operator, share, team_table
@@ -70,7 +71,17 @@ def test_sharing_is_confirmed_journalled_repeatable_and_reversible(ann, bob):
 def test_an_existing_topic_is_used_only_if_it_fits(ann):
     ann("topic", "create", JOURNAL_TOPIC, STATE_TOPIC)
     assert f"topic delete {STATE_TOPIC}" in ann("audit", "share", "-y", code=1).err
-    ann("topic", "alter", STATE_TOPIC, "--partitions", "2", "--config", "cleanup.policy=compact", "-y")
+    ann(
+        "topic",
+        "alter",
+        STATE_TOPIC,
+        "--partitions",
+        "2",
+        "--config",
+        "cleanup.policy=compact",
+        "-y",
+        "--allow=service-state",
+    )
     assert not ann.json("audit", "list")["shared"]
     share(ann)
     assert ann.json("audit", "list")["shared"]
@@ -150,7 +161,7 @@ def test_the_topics_count_as_a_services(ann):
     assert "_logctl" not in ann("state", "export").out
     for words in (("delete",), ("alter", "--config", "retention.ms=1h")):
         assert ann.json("topic", *words, "--matching", "_logctl*", "--dry-run")["steps"] == []
-    assert "service-state" in consequences(ann, "topic", "trim", JOURNAL_TOPIC, "--to-latest")
+    assert "--allow service-state" in ann("topic", "trim", JOURNAL_TOPIC, "--to-latest", "-y", code=5).err
     with team_table(ann.bootstrap, HISTORY) as (cluster, _):
         assert len(recognise_topics(cluster, [JOURNAL_TOPIC, STATE_TOPIC], Deadline(30))) == 2
 
@@ -163,7 +174,7 @@ def test_context_test_names_the_rights_that_the_preset_grants(ann):
     ann("context", "add", "site", "-b", ann.bootstrap)
     assert journal() == (False, 0)
     share(ann)
-    preset = "acl", "preset", "team", "-y", "--principal"
+    preset = "acl", "preset", "team", FIRST_ACL, "-y", "--principal"
     ann(*preset, "User:other")
     assert journal() == (None, 7)
     ann(*preset, "User:ANONYMOUS", "--read-only")
@@ -171,7 +182,7 @@ def test_context_test_names_the_rights_that_the_preset_grants(ann):
     ann(*preset, "User:ANONYMOUS")
     assert journal() == (True, 0)
     ann("audit", "unshare", "-y", code=8)
-    ann(*preset, "User:ANONYMOUS", "--principal", "User:other", "--remove")
+    ann(*preset, "User:ANONYMOUS", "--principal", "User:other", "--remove", LAST_ACL)
 
 
 def test_a_stopped_cluster_causes_a_warning_only_where_it_may_be_shared(tmp_path):

@@ -10,6 +10,7 @@ from contextlib import closing
 
 import pytest
 from confluent_kafka import Consumer
+from support.allowances import FIRST_ACL
 from support.clients.backups import commit, read_topic, run_killed
 from support.clients.transactional import Logctl
 from support.clusters.node import running_node
@@ -563,8 +564,8 @@ def test_the_result_says_that_hidden_groups_and_topics_are_left_out(tmp_path):
 
         run("topic create orders")
         assert hidden() == []
-        run("acl grant --principal User:other --operation all --group * -y")
+        run(f"acl grant {FIRST_ACL} --principal User:other --operation all --group * -y")
         assert hidden() == ["groups"]
-        run("acl grant --principal User:ANONYMOUS --operation all --topic orders -y")
-        run("acl grant --principal User:other --operation all --topic * -y")
+        run(f"acl grant {FIRST_ACL} --principal User:ANONYMOUS --operation all --topic orders -y")
+        run(f"acl grant {FIRST_ACL} --principal User:other --operation all --topic * -y")
         assert (hidden(), hidden("--topic orders")) == (["topics", "groups"], ["groups"])

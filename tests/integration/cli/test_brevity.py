@@ -29,7 +29,7 @@ CHANGES = {
     "group reset billing --topic orders --by-duration 1h": "1 h ago",
     "group delete canary": "",
     "acl preset consumer --principal User:billing --topic shop. --group billing --pattern prefixed": "",
-    "acl revoke --principal User:billing --topic shop.orders": "stays allowed",
+    "acl revoke --principal User:billing --topic shop.orders --allow access-kept": "stays allowed",
     "acl preset streams totals --principal User:shop --input-topic orders --output-topic payments --exactly-once": "",
     "acl revoke --principal User:billing": "",
     "quota set --client nightly producer_byte_rate=3MiB": "MiB/s",

@@ -17,7 +17,8 @@ def test_a_setting_is_set_shown_and_put_back(logctl: Logctl, topic: str) -> None
     assert done == (
         0,
         "",
-        f"warning: a lower retention.ms permanently deletes records of topic {topic} beyond the new limit\n"
+        f"warning: topic {topic} holds 0 B; the new retention deletes nothing now; from now on, new records are "
+        "deleted too, after 1 min\n"
         f"changed topic {topic}: retention.ms=60000 (1 min), segment.ms=7000 (7.0 s)\n",
     )
     listed = logctl("config", "list", "--topic", topic)

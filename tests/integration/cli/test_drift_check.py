@@ -9,6 +9,7 @@ import shlex
 import pytest
 from integration.cli.test_services_state import Worker
 from integration.cli.test_state_drift import SETTINGS
+from support.allowances import NO_LOGINS
 from support.clusters.local_cluster import several_up
 from support.clusters.registry import avro_record, running_registry
 from support.fakes.scripted_http import scripted_http
@@ -73,7 +74,7 @@ def test_access_that_was_changed_added_and_deleted(job, tmp_path):
     job("acl", "revoke", "--principal", "User:a1", "--topic", "x", "--operation", "read", "-y")
     job("acl", "grant", "--principal", "User:a3", "--topic", "x", "--operation", "read", "-y")
     for name in ("a1", "a3"):
-        job("quota", "set", "--user", name, "producer_byte_rate=5", "-y")
+        job("quota", "set", NO_LOGINS, "--user", name, "producer_byte_rate=5", "-y")
     job("quota", "unset", "--user", "a2", "producer_byte_rate", "-y")
     job("user", "alter", "a1", "--password", password, "--iterations", "4096", "-y")
     job("user", "delete", "a2", "-y")

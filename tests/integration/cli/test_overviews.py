@@ -6,6 +6,7 @@ from functools import partial
 
 import pytest
 from confluent_kafka import Consumer
+from support.allowances import FIRST_ACL
 from support.clients.committed import Committed
 from support.clusters.node import running_node
 from support.fixtures.cli import make_topic, run_in_process
@@ -75,7 +76,9 @@ def test_a_denied_group_is_listed_with_an_unknown_lag(tmp_path):
     with running_node(tmp_path / "node", AUTHORIZER) as node:
         logctl = partial(run_in_process, bootstrap=node.address)
         make_groups(logctl, node.address, "shop")
-        granted = logctl("acl", "grant", "--principal", "User:ann", "--group", "shop-a", "--operation", "read", "-y")
+        granted = logctl(
+            "acl", "grant", FIRST_ACL, "--principal", "User:ann", "--group", "shop-a", "--operation", "read", "-y"
+        )
         assert granted.code == 0, granted.err
         result = on_terminal(logctl, "group list")
     assert [row[4] for row in rows(result)] == ["LAG", "-", "10"]
@@ -127,7 +130,12 @@ def test_the_lag_of_a_user_with_hidden_topics_is_called_a_part(tmp_path):
         make_groups(logctl, node.address, "shop")
         assert on_terminal(logctl, "group list").err == ""
         assert json.loads(logctl("group", "lag", "-o", "json").out)["topics_may_be_hidden"] is False
-        assert logctl("acl", "grant", "--principal", "User:ann", "--topic", "*", "--operation", "read", "-y").code == 0
+        assert (
+            logctl(
+                "acl", "grant", FIRST_ACL, "--principal", "User:ann", "--topic", "*", "--operation", "read", "-y"
+            ).code
+            == 0
+        )
         assert "only the topics that this user may describe" in on_terminal(logctl, "group list").err
         assert "only the topics that this user may describe" in logctl("group", "lag", "--summary").err
         answer = logctl("group", "lag", "-o", "json")

@@ -9,6 +9,7 @@ from unittest import mock
 
 import pytest
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from support.allowances import NO_LOGINS
 from support.clusters.engine_matrix import OUR_SETTINGS
 from support.clusters.node import running_node
 from support.dashboard import dashboard
@@ -23,7 +24,7 @@ from logctl.admin.journal.team_topics import DECLARATIONS
 from logctl.admin.team.field_values import changed_values
 from logctl.common.errors import AccessDenied, DeadlineExceeded
 
-SETTINGS = OUR_SETTINGS | {"super.users": "User:ANONYMOUS"}
+SETTINGS = OUR_SETTINGS | {"super.users": "User:ANONYMOUS", "allow.everyone.if.no.acl.found": "false"}
 SHOP = """
 owner: shop
 topics:
@@ -129,7 +130,7 @@ def test_an_unreadable_store_fails_nothing(bob, monkeypatch, error):
         ("topic alter orders --partitions 2", ["partitions"]),
         ("topic delete orders prices", ["exists", "exists"]),
         ("acl revoke --principal User:mail --operation read --topic orders", ["exists"]),
-        ("quota set --user mail consumer_byte_rate=2MiB", ["consumer_byte_rate"]),
+        (f"quota set --user mail consumer_byte_rate=2MiB {NO_LOGINS}", ["consumer_byte_rate"]),
         ("user delete mail", ["exists"]),
         ("config set --topic orders segment.ms=2d", []),
         ("compact trigger prices", []),
@@ -162,7 +163,7 @@ def test_only_a_change_away_from_the_applied_value_warns(bob):
 
 def test_a_change_fetches_the_declarations_once(bob):
     with mock.patch.object(DocumentTable, "_fetch", autospec=True, side_effect=DocumentTable._fetch) as fetch:
-        bob("quota", "set", "--user", "counted", "producer_byte_rate=1MiB", "-y")
+        bob("quota", "set", NO_LOGINS, "--user", "counted", "producer_byte_rate=1MiB", "-y")
     assert [call.args[0].place for call in fetch.call_args_list].count(DECLARATIONS) == 1
 
 
@@ -206,7 +207,7 @@ def test_a_revert_by_another_tool_is_shown_and_warned_of(bob, job):
     [
         ("topic create short-lived --config retention.ms=1d", "exists"),
         ("acl grant --principal User:x --operation read --topic x", "exists"),
-        ("quota set --user x producer_byte_rate=1MiB", "producer_byte_rate"),
+        (f"quota set --user x producer_byte_rate=1MiB {NO_LOGINS}", "producer_byte_rate"),
         ("config set --broker 1 log.retention.ms=90d", "log.retention.ms"),
     ],
 )

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
+from support.allowances import FIRST_ACL
 from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.fixtures.cli import Logctl, lines, make_topic
@@ -172,7 +173,7 @@ def test_keys_and_tombstones_are_written_without_the_right_to_read(tmp_path: Pat
         at = "-b", node.address
         assert run_command("topic", "create", "t", "--partitions", "6", *at).code == 0
         write(node.address, "t", KEYS)
-        grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--operation", "write", "--topic", "t", "-y"
+        grant = "acl", "grant", FIRST_ACL, "--principal", "User:ANONYMOUS", "--operation", "write", "--topic", "t", "-y"
         assert run_command(*grant, *at).code == 0
         (tmp_path / "keys").write_text("user1\n")
         done = run_command("record", "produce", "t", str(tmp_path / "keys"), "-k", "user1", *at)

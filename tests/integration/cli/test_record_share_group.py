@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clusters.engines import started
 from support.clusters.share_settings import ONE_STATE_REPLICA, QUICK_SHARES
 from support.fixtures.cli import CommandResult, Logctl, command, environment, lines, make_topic, run_in_process
@@ -331,7 +332,7 @@ def test_a_member_needs_only_the_right_to_read_and_a_denied_acknowledgement_is_r
     logctl: Logctl, topic: str, spawn: Spawn
 ) -> None:
     def allow_reading(principal: str, *resource: str) -> None:
-        done = logctl("acl", "grant", "--allow-principal", principal, "--operation", "read", *resource, "-y")
+        done = logctl("acl", "grant", FIRST_ACL, "--allow-principal", principal, "--operation", "read", *resource, "-y")
         assert done.code == 0, done.err
 
     words = "record", "consume", topic, "--share-group", topic

@@ -287,8 +287,9 @@ def test_previews_name_what_a_service_loses_with_its_topic(logctl, service_topic
     harm = "adding partitions is harmful: the schema registry needs this topic to have exactly one partition"
     assert f"{holds}{harm}" in grown
     assert f"{holds}the service needs cleanup.policy=compact" in preview("alter", "--config", "cleanup.policy=delete")
+    assert logctl("topic", "delete", "held-schemas", "-y").code == 5
     assert holds not in preview("alter", "--config", "segment.ms=600000")
-    logctl("topic", "alter", "held-schemas", "--config", "cleanup.policy=delete", "-y")
+    logctl("topic", "alter", "held-schemas", "--config", "cleanup.policy=delete", "-y", "--allow=service-state")
     logctl("record", "produce", "held-schemas", stdin="a\n")
     assert f"{holds}if its records are deleted, schemas are lost" in preview("trim", "--to-latest")
 

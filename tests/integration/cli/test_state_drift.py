@@ -9,6 +9,7 @@ import shlex
 
 import pytest
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from support.allowances import NO_LOGINS
 from support.clusters.local_cluster import several_up
 from support.drift_story import DriftStory
 from support.killed_commands import KillableCommands
@@ -223,7 +224,7 @@ def test_the_printed_entries_adopt_created_resources(bob, job):
     apply("keep")
     bob("topic", "create", "n.b", "--config", "cleanup.policy=compact,delete")
     bob("acl", "grant", "--principal", "User:n", "--topic", "n.b", "--operation", "read", "-y")
-    bob("quota", "set", "--user", "n", "producer_byte_rate=1MiB", "-y")
+    bob("quota", "set", NO_LOGINS, "--user", "n", "producer_byte_rate=1MiB", "-y")
     for entry, section in re.findall("add `- (.*?)` to `(.*?)`", apply("keep")):
         sections[section].append(entry)
     assert [*map(len, sections.values())] == [2, 1, 1]

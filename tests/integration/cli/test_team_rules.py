@@ -34,7 +34,7 @@ def address(tmp_path_factory):
 def ann(address, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     operator = Operator(address, tmp_path / "ann")
-    operator("topic", "delete", RULES_TOPIC, "--if-exists", "-y", "--override-rules", "next test")
+    operator("topic", "delete", RULES_TOPIC, "--if-exists", "--internal", "-y", "--override-rules", "next test")
     return operator
 
 
@@ -57,8 +57,8 @@ def test_published_rules_bind_a_new_home(ann, job, address, monkeypatch):
     assert job("audit", "rules").out == PROTECTION
     assert "Ask first. (the cluster's rules:2)" in job(*DELETION, code=5).err
     job(*DELETION, "--override-rules", "why")
-    job("topic", "delete", RULES_TOPIC, "-y", code=5)
-    job("topic", "trim", RULES_TOPIC, "--to-latest", "-y", code=5)
+    job("topic", "delete", RULES_TOPIC, "--internal", "-y", code=5)
+    job("topic", "trim", RULES_TOPIC, "--to-latest", "--allow=service-state", "-y", code=5)
     job.env["LOGCTL_JOURNAL"] = "off"
     job("topic", "delete", "pay", "-y", code=5)
     monkeypatch.setenv("XDG_STATE_HOME", str(job.home))
@@ -178,7 +178,7 @@ def test_a_removed_mark_is_warned_of_and_the_rules_stay(ann, job, address):
 
 
 def test_the_change_that_repairs_the_journal_publishes_the_earlier_entries(ann, job, address):
-    ann("config", "set", "--topic", "_logctl_journal", "max.message.bytes=20", "-y")
+    ann("config", "set", "--topic", "_logctl_journal", "max.message.bytes=20", "-y", "--allow=batches-refused")
     assert "cannot be written" in ann("topic", "create", "meanwhile").err
     ann("config", "unset", "--topic", "_logctl_journal", "max.message.bytes", "-y")
     assert "create topic meanwhile" in job("audit", "list", "-b", address).out

@@ -56,7 +56,8 @@ def test_a_dry_run_shows_the_plan_and_creates_nothing(logctl: Logctl, name: str)
     assert done == (
         3,
         f"create topic {name}    can be undone\n\n"
-        f"  ! topic {name} deletes records after 5 ms, whether or not they were read; check the unit of retention.ms\n"
+        f"  ! topic {name} deletes records after 5 ms, whether or not they were read\n"
+        "    check the unit of retention.ms\n"
         f"    new topic {name}: 2 partitions, 1 replica, keeps records for 5 ms\n\n"
         "SETTING       NEW\nretention.ms  5\n",
         f"warning: topic {name} deletes records after 5 ms, whether or not they were read; "

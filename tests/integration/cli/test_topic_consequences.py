@@ -116,7 +116,7 @@ def test_retention_has_no_effect_on_a_topic_that_is_only_compacted(logctl, name)
 def test_the_share_of_keys_that_move_is_that_of_the_partitioner(logctl, name):
     make_topic(logctl, name, "--partitions", "4")
     logctl("record", "produce", name, stdin="no key\n")
-    assert consequences(logctl, "topic", "alter", name, "--partitions", "6") == {}
+    assert consequences(logctl, "topic", "alter", name, "--partitions", "6").keys() == {"keys-remapped"}
     logctl("record", "produce", name, "-K", ":", stdin="a:1\n")
     hashes = [murmur2(b"key %d" % number) & 0x7FFFFFFF for number in range(5000)]
     moved = sum(value % 4 != value % 6 for value in hashes) / len(hashes)
@@ -197,7 +197,7 @@ def test_a_playbook_step_on_a_topic_that_an_earlier_step_creates_has_consequence
     done = logctl("playbook", "plan", str(path), "-o", "json")
     assert done.code == 0, done.err
     kinds = [[entry["kind"] for entry in step["consequences"]] for step in json.loads(done.out)["steps"]]
-    assert kinds == [["topic-created"], ["write-tolerance"], ["topic-created"]]
+    assert kinds == [["topic-created"], ["write-tolerance"], ["topic-created", "records-deleted"]]
     assert "! Step 2" in done.err
 
 

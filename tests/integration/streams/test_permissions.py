@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clients.shop import logctl
 from support.clusters.node import running_node
 
@@ -27,7 +28,7 @@ def restrict(address: str, kind: str, *allowed: str) -> None:
     """Leave the user the resources of this kind with these names."""
     for principal, names in (("User:ANONYMOUS", allowed), ("User:other", ["*"])):
         resources = [word for name in names for word in (f"--{kind}", name)]
-        logctl(address, "acl", "grant", "--principal", principal, "--operation", "All", *resources, "-y")
+        logctl(address, "acl", "grant", FIRST_ACL, "--principal", principal, "--operation", "All", *resources, "-y")
 
 
 def existing(address: str) -> set[str]:
@@ -58,6 +59,18 @@ def test_hidden_topics_must_be_named(address):
 
 
 def test_no_topic_is_deleted_if_the_offsets_may_not_be_set(address):
-    logctl(address, "acl", "grant", "--principal", "User:*", "--operation", "Describe", "--group", "orders", "-y")
+    logctl(
+        address,
+        "acl",
+        "grant",
+        FIRST_ACL,
+        "--principal",
+        "User:*",
+        "--operation",
+        "Describe",
+        "--group",
+        "orders",
+        "-y",
+    )
     assert "GROUP_AUTHORIZATION_FAILED" in logctl(address, "stream", "reset", "orders", "-y", code=1).err
     assert existing(address) == {OWN, NEIGHBOURS}

@@ -276,7 +276,7 @@ def test_a_clone_and_an_export_keep_the_tier_and_leave_out_the_metadata_topic(lo
 def test_the_metadata_topic_is_internal(logctl) -> None:
     assert METADATA in logctl("topic list").out
     assert METADATA not in logctl("topic list --exclude-internal").out
-    assert "add --internal" in logctl(f"topic delete {METADATA} -y", code=None).err
+    assert "add --allow internal-topic" in logctl(f"topic delete {METADATA} -y", code=None).err
     for option in "--dry-run", "-y":
         refused = logctl(f"topic delete {METADATA} --internal {option}", code=None)
         assert refused.code

@@ -48,7 +48,7 @@ DAILY = {
     "compact status": "",
     "compact trigger prices -y": f"{HOSTED} redpanda kfake",
     "quota set --client-id {name} producer_byte_rate=1MiB -y": HOSTED,
-    "quota set --user {name} producer_byte_rate=1MiB -y": f"{HOSTED} redpanda",
+    "quota set --client {name} producer_byte_rate=1MiB -y": f"{HOSTED} redpanda",
     "acl grant --principal User:{name} --operation read --topic orders": "msk-serverless event-hubs",
     "acl revoke --principal User:{name} -y": "event-hubs",
     "reassign execute --topic orders --replication-factor 2 --dry-run": f"{HOSTED} kfake",

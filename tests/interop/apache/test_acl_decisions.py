@@ -7,6 +7,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clusters.engine_matrix import OUR_SETTINGS
 from support.clusters.engines import Node, started
 from support.command_runner import CommandResult, run_command
@@ -35,7 +36,7 @@ def logctl(node: Node, tmp_path_factory: pytest.TempPathFactory) -> Logctl:
         assert done.code == code, done.err
         return done
 
-    run(f"acl grant --principal {ME} --operation all --cluster")
+    run(f"acl grant {FIRST_ACL} --principal {ME} --operation all --cluster")
     return run
 
 
@@ -55,7 +56,7 @@ def explained(logctl: Logctl, question: str) -> dict[str, object]:
 )
 def test_a_range_holds_for_its_addresses(logctl: Logctl, topic: str, hosts: str, allowed: bool) -> None:
     logctl(f"topic create {topic}")
-    logctl(f"acl grant --principal {ME} {hosts} --operation describe --topic {topic} -y")
+    logctl(f"acl grant {FIRST_ACL} --principal {ME} {hosts} --operation describe --topic {topic} -y")
     assert (topic in logctl("topic list -o name").out.split()) is allowed
     assert explained(logctl, f"--operation describe --topic {topic} --host 127.0.0.1")["allowed"] is allowed
     assert "depends on the client's host" in explained(logctl, f"--operation describe --topic {topic}")["reason"]
@@ -69,8 +70,10 @@ def test_the_cluster_refuses_a_malformed_range(logctl: Logctl) -> None:
 @pytest.mark.parametrize("operation", ["create", "delete"])
 def test_a_right_on_the_cluster_outweighs_a_denial_on_the_topic(logctl: Logctl, operation: str) -> None:
     topic = f"to-{operation}"
-    logctl(f"acl grant --principal {ME} --operation describe --operation describe-configs --topic {topic}")
-    denial = logctl(f"acl grant --deny-principal {ME} --operation {operation} --topic {topic} -y")
+    logctl(f"acl grant {FIRST_ACL} --principal {ME} --operation describe --operation describe-configs --topic {topic}")
+    deny = f"acl grant --deny-principal {ME} --operation {operation} --topic {topic} -y"
+    logctl(deny, 5)
+    denial = logctl(f"{deny} --allow access-kept-by-cluster")
     assert f"stays allowed (by: allow {ME} all on cluster" in denial.err
     assert explained(logctl, f"--operation {operation} --topic {topic}")["allowed"] is True
     logctl(f"topic create {topic}")
@@ -94,6 +97,6 @@ def test_previews_state_what_first_and_last_acls_change(node: Node, logctl: Logc
 
 
 def test_the_operator_is_warned_of_losing_the_right_to_change_acls(logctl: Logctl) -> None:
-    preview = logctl("acl grant --deny-principal User:* --operation alter --cluster --dry-run -o json").json
-    [own] = [row for row in preview["consequences"] if row["kind"] == "own-access-lost"]
+    preview = logctl("acl grant --deny-principal User:* --operation alter --cluster --dry-run -o json", 5).json
+    [own] = [row for row in preview["consequences"] if row["kind"] == "operator-locked-out"]
     assert (own["severity"], own["fields"]) == ("warning", {"principal": ME, "locks_out": True})

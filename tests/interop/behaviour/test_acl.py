@@ -19,6 +19,7 @@ from kafka.admin import (
     ResourcePatternFilter,
     ResourceType,
 )
+from support.allowances import ANY_ACL, FIRST_ACL, LAST_ACL
 from support.clusters.engine_matrix import ReferenceClients, only
 from support.clusters.node import running_node
 from support.command_runner import CommandResult
@@ -59,7 +60,19 @@ def test_what_is_granted_is_seen_by_others_and_can_be_taken_back(
     logctl: Logctl, fresh: Fresh, reference: ReferenceClients
 ) -> None:
     who, topic = f"User:{fresh('alice')}", fresh("orders")
-    grant = ("acl", "grant", "--principal", who, "--operation", "read", "--operation", "Describe", "--topic", topic)
+    grant = (
+        "acl",
+        "grant",
+        FIRST_ACL,
+        "--principal",
+        who,
+        "--operation",
+        "read",
+        "--operation",
+        "Describe",
+        "--topic",
+        topic,
+    )
     logctl(*grant, "--dry-run")
     settles(lambda: seen_by(reference, who), set())
     first = logctl(*grant)
@@ -69,18 +82,18 @@ def test_what_is_granted_is_seen_by_others_and_can_be_taken_back(
     assert "nothing to do" in logctl(*grant).err
     plan_id = logctl("audit", "list", "-o", "name").out.split()[-1]
     logctl("audit", "undo", plan_id, code=5)
-    logctl("audit", "undo", plan_id, "-y")
+    logctl("audit", "undo", plan_id, "-y", LAST_ACL)
     settles(lambda: seen_by(reference, who), set())
 
 
 @only("ours", "apache", "apache3")
 def test_a_misspelt_principal_is_named(logctl: Logctl, fresh: Fresh) -> None:
     who = f"User:{fresh('carol')}"
-    logctl("acl", "grant", "--principal", who, "--operation", "read", "--topic", fresh("orders"))
+    logctl("acl", "grant", FIRST_ACL, "--principal", who, "--operation", "read", "--topic", fresh("orders"))
     settles(lambda: len(texts(logctl, "--principal", who)), 1)
     for command in (("list",), ("revoke", "-y")):
         assert f"no ACL matches (did you mean {who}" in logctl("acl", *command, "--principal", f"{who}x").err
-    logctl("acl", "revoke", "--principal", who, "-y")
+    logctl("acl", "revoke", LAST_ACL, "--principal", who, "-y")
 
 
 @only("ours", "apache", "apache3")
@@ -108,7 +121,7 @@ def test_what_others_granted_is_listed_and_revoked_by_what_was_seen(
         ours = logctl("acl", "list", "--principal", who, "--topic", topic, "--pattern", pattern, "-o", "json").json
         names = {one["resource_name"] for one in ours["acls"]}
         settles(functools.partial(names_seen, reference, who, topic, pattern.upper()), names)
-    revoke = "acl", "revoke", "--deny-principal", who, "--topic", topic, "--pattern", "match"
+    revoke = "acl", "revoke", LAST_ACL, "--deny-principal", who, "--topic", topic, "--pattern", "match"
     previewed = logctl(*revoke, "--dry-run").out
     assert f"deny {who} write on topic prefix {topic[:-1]} from 10.0.0.1" in previewed
     logctl(*revoke, code=5)
@@ -116,7 +129,7 @@ def test_what_others_granted_is_listed_and_revoked_by_what_was_seen(
     logctl(*revoke, "-y")
     settles(lambda: {one[5] for one in seen_by(reference, who)}, {f"{topic}-other"})
     assert "no ACL matches" in logctl(*revoke, "-y").err
-    logctl("acl", "revoke", "--deny-principal", who, "-y")
+    logctl("acl", "revoke", LAST_ACL, "--deny-principal", who, "-y")
     settles(lambda: texts(logctl, "--principal", who), set())
 
 
@@ -124,10 +137,11 @@ def test_what_others_granted_is_listed_and_revoked_by_what_was_seen(
 def test_an_answer_is_explained_and_turned(logctl: Logctl, fresh: Fresh) -> None:
     who, topic = f"User:{fresh('dan')}", fresh("orders")
     explain = "acl", "explain", "--principal", who, "--operation", "read", "--topic", topic, "-o", "json"
-    logctl("acl", "grant", "--principal", who, "--operation", "read", "--topic", topic)
+    logctl("acl", "grant", FIRST_ACL, "--principal", who, "--operation", "read", "--topic", topic)
     logctl(
         "acl",
         "grant",
+        ANY_ACL,
         "--deny-principal",
         who,
         "--operation",
@@ -142,9 +156,9 @@ def test_an_answer_is_explained_and_turned(logctl: Logctl, fresh: Fresh) -> None
     [denied] = logctl(*explain).json["explanations"]
     assert (denied["allowed"], [acl["permission"] for acl in denied["acls"]]) == (False, ["deny", "allow"])
     for command in denied["changes"]:
-        logctl(*shlex.split(command)[1:], "-y")
+        logctl(*shlex.split(command)[1:], "-y", ANY_ACL)
     settles(lambda: logctl(*explain).json["explanations"][0]["allowed"], True)
-    logctl("acl", "revoke", "--principal", who, "-y")
+    logctl("acl", "revoke", LAST_ACL, "--principal", who, "-y")
 
 
 @only("ours", "apache", "apache3")
@@ -152,23 +166,36 @@ def test_a_preset_is_what_apaches_tool_grants(logctl: Logctl, fresh: Fresh, refe
     ours, theirs, topic, group = f"User:{fresh('c')}", f"User:{fresh('d')}", fresh("orders"), fresh("billing")
     producer = "--topic", topic, "--transactional-id", "tx", "--idempotent", "--resource-pattern-type", "prefixed"
     consumer = "--topic", topic, "--group", group
-    logctl("acl", "preset", "producer", "--allow-principal", ours, *producer)
-    logctl("acl", "preset", "consumer", "--allow-principal", ours, *consumer)
+    logctl("acl", "preset", "producer", FIRST_ACL, "--allow-principal", ours, *producer)
+    logctl("acl", "preset", "consumer", FIRST_ACL, "--allow-principal", ours, *consumer)
     reference.script("kafka-acls", "--add", "--producer", "--allow-principal", theirs, *producer)
     reference.script("kafka-acls", "--add", "--consumer", "--allow-principal", theirs, *consumer)
     assert len(texts(logctl, "--principal", ours)) == 9
     settles(lambda: {one[1:] for one in seen_by(reference, theirs)}, {one[1:] for one in seen_by(reference, ours)})
     wait_until(lambda: len(texts(logctl, "--principal", theirs)) == 9, "what Apache's tool granted to be seen")
-    logctl("acl", "preset", "producer", "--principal", theirs, *producer, "--remove", "-y")
-    logctl("acl", "preset", "consumer", "--principal", theirs, *consumer, "--remove", "-y")
+    logctl("acl", "preset", "producer", LAST_ACL, "--principal", theirs, *producer, "--remove", "-y")
+    logctl("acl", "preset", "consumer", LAST_ACL, "--principal", theirs, *consumer, "--remove", "-y")
     settles(lambda: seen_by(reference, theirs), set())
-    logctl("acl", "revoke", "--principal", ours, "-y")
+    logctl("acl", "revoke", LAST_ACL, "--principal", ours, "-y")
 
 
 @only("ours", "apache", "apache3")
 def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path) -> None:
     who, topic = f"User:{fresh('eve x')}", fresh("orders")
-    logctl("acl", "grant", "--principal", who, "--operation", "all", "--topic", topic, "--cluster", "--group", "*")
+    logctl(
+        "acl",
+        "grant",
+        FIRST_ACL,
+        "--principal",
+        who,
+        "--operation",
+        "all",
+        "--topic",
+        topic,
+        "--cluster",
+        "--group",
+        "*",
+    )
     before = texts(logctl, "--principal", who)
     assert len(before) == 3
     path = tmp_path / "acls.yaml"
@@ -178,11 +205,11 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         logctl("acl", "list", "--principal", who, "-o", "yaml"),
     ):
         path.write_bytes(written.data)
-        assert "nothing to do" in logctl("acl", "import", str(path)).err
-    logctl("acl", "revoke", "--principal", who, "-y")
-    logctl("acl", "import", str(path))
+        assert "nothing to do" in logctl("acl", "import", FIRST_ACL, str(path)).err
+    logctl("acl", "revoke", LAST_ACL, "--principal", who, "-y")
+    logctl("acl", "import", FIRST_ACL, str(path))
     settles(lambda: texts(logctl, "--principal", who), before)
-    logctl("acl", "revoke", "--principal", who, "-y")
+    logctl("acl", "revoke", LAST_ACL, "--principal", who, "-y")
     logctl("acl", "export", "-o", "csv", code=2)
 
 
@@ -247,7 +274,7 @@ def test_a_node_without_an_authorizer_is_reported(logctl: Logctl, tmp_path: Path
 def test_the_streams_preset_is_granted_and_removed_whole(logctl: Logctl, fresh: Fresh) -> None:
     user, application = f"User:{fresh('s')}", fresh("totals")
     options = application, "--principal", user, "--input-topic", fresh("orders")
-    logctl("acl", "preset", "streams", *options, "-y")
+    logctl("acl", "preset", "streams", FIRST_ACL, *options, "-y")
     wait_until(lambda: f"topic prefix {application}-" in str(texts(logctl, "--principal", user)), "the ACLs")
-    logctl("acl", "preset", "streams", *options, "--remove", "-y")
+    logctl("acl", "preset", "streams", LAST_ACL, *options, "--remove", "-y")
     wait_until(lambda: not texts(logctl, "--principal", user), "the removal")

@@ -6,6 +6,7 @@ from contextlib import closing
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from support.allowances import ANY_ACL
 from support.clusters.engine_matrix import OUR_SETTINGS, OURS, only
 from support.clusters.engines import started
 from support.command_runner import run_command
@@ -37,7 +38,14 @@ class Site:
         self.variables = {"HOME": str(home), "LOGCTL_BOOTSTRAP_SERVER": address}
 
     def logctl(self, *words, stdin=""):
-        done = run_command(*words, "-o", "json", stdin=stdin.encode(), env=self.variables)
+        done = run_command(
+            *words,
+            *[ANY_ACL] * ("-y" in words or "--dry-run" in words),
+            "-o",
+            "json",
+            stdin=stdin.encode(),
+            env=self.variables,
+        )
         assert done.code == 0, done.err
         return done.json
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from kafka.admin._configs import ConfigResource
+from support.allowances import FIRST_ACL
 from support.clusters.engine_matrix import ONE_NODE, ReferenceClients
 from support.command_runner import CommandResult
 
@@ -71,7 +72,7 @@ def test_a_wrong_value_stops_a_plan_before_its_irreversible_step(
 
 def test_a_shared_journal_lets_a_colleague_undo_a_change(logctl: Logctl, fresh: Fresh, home: Path) -> None:
     name = fresh("shared")
-    logctl("acl", "preset", "team", "--principal", "User:alice", "--dry-run")
+    logctl("acl", "preset", "team", FIRST_ACL, "--principal", "User:alice", "--dry-run")
     rules = home / "rules.yaml"
     rules.write_text("protected: []\n")
     logctl("audit", "share", "--rules", str(rules), "-y")

@@ -24,7 +24,8 @@ def test_the_clients_of_a_topic_are_listed_and_compared_with_a_quota(logctl, fre
         consumer.subscribe([topic])
         wait_until(lambda: consumer.poll(0.1), "the record")
         document = logctl("cluster", "clients", "--topic", topic, "-o", "json").json
-        plan = logctl("quota", "set", "--client", reader, "consumer_byte_rate=42KiB", "--dry-run", "-o", "json").json
+        limit = "quota", "set", "--client", reader, "consumer_byte_rate=42KiB"
+        plan = logctl(*limit, "--dry-run", "-o", "json", code=0 if str(cluster) == "ours" else 5).json
     clients, is_ours = {item["client_id"]: item for item in document["clients"]}, str(cluster) == "ours"
     assert clients.keys() == {reader, writer if is_ours else None}
     assert (clients[reader]["groups"], clients[reader]["topics"]) == ([group], [topic])
@@ -36,8 +37,10 @@ def test_the_clients_of_a_topic_are_listed_and_compared_with_a_quota(logctl, fre
 
 
 @only("ours", "apache")
-def test_a_user_quota_without_logins_warns_once_also_with_nothing_to_do(logctl, fresh):
+def test_a_user_quota_without_logins_is_refused_also_with_nothing_to_do(logctl, fresh):
     user = fresh("billing")
     for _ in range(2):
-        assert logctl("quota", "set", "--user", user, "producer_byte_rate=1MiB").err.count("limits no client") == 1
+        limit = "quota", "set", "--user", user, "producer_byte_rate=1MiB"
+        assert logctl(*limit, code=5).err.count("limits no client") == 1
+        assert logctl(*limit, "--allow=quota-without-logins").err.count("limits no client") == 1
     assert "limits no client" not in logctl("quota", "unset", "--user", user, "producer_byte_rate").err

@@ -114,8 +114,9 @@ def test_an_election_and_a_move_name_a_receiver_that_keeps_fewer_records(logctl:
         return next(row for row in listed if row["name"] == led_by_another)
 
     def warned_brokers(*words: str) -> list[int]:
-        consequences = logctl(*words, "--dry-run", "-o", "json").json["consequences"]
-        return [entry["fields"]["broker"] for entry in consequences if entry["kind"] == "receiver-deletes-records"]
+        kind = "receiver-deletes-records" if "move" in words else "leader-deletes-records"
+        consequences = logctl(*words, "--allow", kind, "--dry-run", "-o", "json").json["consequences"]
+        return [entry["fields"]["broker"] for entry in consequences if entry["kind"] == kind]
 
     wait_until(lambda: partition()["faults"] == ["no-preferred-leader"], "the new order of the replicas")
     leader, receiver = str(partition()["leader"]), partition()["replicas"][0]
@@ -127,6 +128,7 @@ def test_an_election_and_a_move_name_a_receiver_that_keeps_fewer_records(logctl:
     logctl("config", "set", "--broker", leader, "log.retention.ms=90d", "-y")
     try:
         assert [warned_brokers(*words) for words in changes] == [[receiver], [receiver]]
+        assert "--allow receiver-deletes-records" in logctl(*changes[1], "-y", code=5).err
     finally:
         logctl("config", "unset", "--broker", leader, "log.retention.ms", "-y")
 

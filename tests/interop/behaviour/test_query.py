@@ -39,4 +39,5 @@ def test_a_query_from_its_creation_to_its_end(
         logctl("query", "terminate", "totals", "-y")
         assert listed() == []
     finally:
-        logctl("topic", "delete", DEFINITIONS_TOPIC, "--if-exists", "-y")  # other tests expect a healthy cluster
+        # Other tests expect a healthy cluster.
+        logctl("topic", "delete", DEFINITIONS_TOPIC, "--if-exists", "-y", "--allow=service-state")

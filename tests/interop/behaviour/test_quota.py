@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from kafka import KafkaProducer
+from support.allowances import NO_LOGINS
 from support.clusters.apache import classpath
 from support.clusters.engine_matrix import MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
@@ -28,8 +29,8 @@ def test_what_is_set_is_read_by_apaches_script_and_the_other_way_round(
     logctl: Logctl, fresh: Fresh, reference: ReferenceClients
 ) -> None:
     user, client = fresh("alice"), fresh("app")
-    logctl("quota", "set", "--user", user, "producer_byte_rate=10MiB", "request_percentage=150%")
-    logctl("quota", "set", "--user", user, "--client", client, "--add-config", "consumer_byte_rate=2048")
+    logctl("quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=10MiB", "request_percentage=150%")
+    logctl("quota", "set", NO_LOGINS, "--user", user, "--client", client, "--add-config", "consumer_byte_rate=2048")
     described = reference.script("kafka-configs", "--describe", "--entity-type", "users", "--entity-name", user)
     assert "producer_byte_rate=1.048576E7" in described
     assert "request_percentage=150.0" in described
@@ -76,7 +77,7 @@ def test_defaults_and_addresses(logctl: Logctl, reference: ReferenceClients) -> 
 @only("ours", "apache")
 def test_a_misspelt_user_is_named(logctl: Logctl, fresh: Fresh) -> None:
     user = fresh("alice")
-    logctl("quota", "set", "--user", user, "producer_byte_rate=10MiB")
+    logctl("quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=10MiB")
     for command in ("list", "describe"):
         assert f"no quota matches (did you mean {user}" in logctl("quota", command, "--user", f"{user}x").err
     logctl("quota", "unset", "--user", user, "producer_byte_rate")
@@ -85,10 +86,10 @@ def test_a_misspelt_user_is_named(logctl: Logctl, fresh: Fresh) -> None:
 @only("ours", "apache")
 def test_a_forgotten_unit_needs_a_confirmation(logctl: Logctl, fresh: Fresh) -> None:
     user = fresh("slow")
-    refused = logctl("quota", "set", "--user", user, "producer_byte_rate=10", code=5)
+    refused = logctl("quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=10", code=5)
     assert "is a larger unit meant" in refused.err
     settles(lambda: limits(logctl, "--user", user), {})
-    logctl("quota", "set", "--user", user, "producer_byte_rate=10", "-y")
+    logctl("quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=10", "-y")
     settles(lambda: limits(logctl, "--user", user), {f"user={user}": {"producer_byte_rate": 10}})
     logctl("quota", "unset", "--user", user, "producer_byte_rate")
 
@@ -96,18 +97,18 @@ def test_a_forgotten_unit_needs_a_confirmation(logctl: Logctl, fresh: Fresh) -> 
 @only("ours", "apache")
 def test_a_plan_file_is_refused_after_another_change(logctl: Logctl, fresh: Fresh, tmp_path: Path) -> None:
     user, plan = fresh("plans"), tmp_path / "plan.json"
-    wanted = "quota", "set", "--user", user, "producer_byte_rate=1MiB"
+    wanted = "quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=1MiB"
     plan.write_bytes(logctl(*wanted, "--dry-run", "-o", "json").data)
-    logctl("quota", "set", "--user", user, "producer_byte_rate=3MiB")
+    logctl("quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=3MiB")
     logctl("quota", "set", "--plan", str(plan), code=9)
     logctl("quota", "unset", "--user", user, "producer_byte_rate")
     logctl("quota", "set", "--plan", str(plan))
     settles(lambda: limits(logctl, "--user", user), {f"user={user}": {"producer_byte_rate": 1048576}})
     path = tmp_path / "quotas.json"
     path.write_bytes(logctl("quota", "export", "-o", "json").data)
-    assert "nothing changes" in logctl("quota", "import", str(path)).err
+    assert "nothing changes" in logctl("quota", "import", str(path), NO_LOGINS).err
     logctl("quota", "unset", "--user", user, "producer_byte_rate")
-    logctl("quota", "import", str(path))
+    logctl("quota", "import", str(path), NO_LOGINS)
     settles(lambda: limits(logctl, "--user", user), {f"user={user}": {"producer_byte_rate": 1048576}})
     logctl("quota", "unset", "--user", user, "producer_byte_rate")
 
@@ -160,8 +161,8 @@ def test_what_is_wrong_is_found_before_connecting(logctl: Logctl, arguments: tup
 
 def test_one_change_sets_a_limit_and_removes_another(logctl: Logctl, fresh: Fresh) -> None:
     user = fresh("bob")
-    logctl("quota", "set", "--user", user, "producer_byte_rate=2MiB")
-    logctl("quota", "set", "--user", user, "producer_byte_rate=none", "consumer_byte_rate=2MiB")
+    logctl("quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=2MiB")
+    logctl("quota", "set", NO_LOGINS, "--user", user, "producer_byte_rate=none", "consumer_byte_rate=2MiB")
     assert limits(logctl, "--user", user) == {f"user={user}": {"consumer_byte_rate": 2 << 20}}
     logctl("audit", "undo", "last", "-y")
     assert limits(logctl, "--user", user) == {f"user={user}": {"producer_byte_rate": 2 << 20}}

@@ -28,7 +28,17 @@ def queue(logctl: Logctl, fresh: Fresh, *settings: str) -> str:
     for _ in range(3):  # the window takes in whole batches
         logctl("record", "produce", name, stdin=b"job\n" * 100)
     window = "share.partition.max.record.locks=100"
-    logctl("config", "set", "--group", name, "share.auto.offset.reset=earliest", window, *settings, "-y")
+    logctl(
+        "config",
+        "set",
+        "--group",
+        name,
+        "share.auto.offset.reset=earliest",
+        window,
+        *settings,
+        "-y",
+        "--allow=dead-letters-dropped",
+    )
     return name
 
 
@@ -44,7 +54,7 @@ def causes(cluster: MatrixCluster, name: str) -> dict[str, Any]:
 
 def dead_letter_faults(logctl: Logctl, name: str, *words: str) -> list[str]:
     """Return the faults of the group's dead-letter topic that the preview of a command names."""
-    entries = logctl(*words, "--dry-run", "-o", "json").json.get("consequences", [])
+    entries = logctl(*words, "--allow=dead-letters-dropped", "--dry-run", "-o", "json").json.get("consequences", [])
     dropped = [entry["fields"] for entry in entries if entry["kind"] == "dead-letters-dropped"]
     return [fields["fault"] for fields in dropped if name in fields["groups"]]
 
@@ -143,7 +153,7 @@ def test_changes_that_break_dead_letters_warn(
         (playbook := tmp_path / "letters.yaml").write_text(
             json.dumps({"name": "letters", "description": "Set up.", "steps": chosen})
         )
-        assert ("will archive" in logctl("playbook", "run", str(playbook), "--dry-run").err) == warns
+        assert ("will archive" in logctl("playbook", "run", str(playbook), "--dry-run", code=5 * warns).err) == warns
     logctl("topic", "create", topic)
     assert faults(*naming) == ["not-enabled"]
     logctl("config", "set", "--topic", topic, f"{enable}=true", "-y")
@@ -175,9 +185,10 @@ def test_dead_letter_topics_that_are_compacted_or_read_by_the_group_warn(
     assert dead_letter_faults(logctl, name, *naming, f"{copy}=true") == []
     with share_worker(cluster.bootstrap, name, topic):
         assert dead_letter_faults(logctl, name, *naming, f"{copy}=true") == ["read-by-group"]
-        logctl(*naming, "-y")
+        logctl(*naming, "-y", code=5)
+        logctl(*naming, "-y", "--allow=dead-letters-dropped")
         assert "compacted" in causes(cluster, name)["group-dead-letters"]["detail"]
-        logctl(*of_group, f"{copy}=true", "-y")
+        logctl(*of_group, f"{copy}=true", "-y", "--allow=dead-letters-dropped")
         assert "group itself" in causes(cluster, name)["group-dead-letters"]["detail"]
     assert dead_letter_faults(logctl, name, "config", "unset", "--group", name, copy) == ["compacted"]
     logctl("group", "delete", name, "-y")

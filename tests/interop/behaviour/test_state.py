@@ -9,6 +9,7 @@ import pytest
 import yaml
 from jsonschema import validate
 from kafka.admin import NewTopic
+from support.allowances import FIRST_ACL, NO_LOGINS
 from support.clusters.engine_matrix import ONE_NODE, MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
 from support.waiting import wait_until
@@ -159,8 +160,8 @@ def test_access_becomes_what_is_declared(
         lambda: reference.admin.describe_user_scram_credentials([user])[user]["credential_infos"], "the user to be seen"
     )
     logctl("state", "plan", str(path), "--exit-code")
-    logctl("acl", "grant", "--principal", f"User:{team}-app", "--operation", "write", "--topic", "x")
-    logctl("quota", "set", "--user", f"{team}-old", "request_percentage=50")
+    logctl("acl", "grant", FIRST_ACL, "--principal", f"User:{team}-app", "--operation", "write", "--topic", "x")
+    logctl("quota", "set", NO_LOGINS, "--user", f"{team}-old", "request_percentage=50")
     drifted = logctl("state", "plan", str(path), "--exit-code")
     assert f"ACL allow User:{team}-app write on topic x" in drifted.err
     assert f"quota user={team}-old" in drifted.err

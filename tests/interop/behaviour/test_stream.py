@@ -116,7 +116,9 @@ def test_every_command_counts_an_application_as_the_user_of_its_changelog(logctl
     assert (idle["topics"], list(idle["unchecked"])) == ([], [orphan])
     assert f"Kafka Streams application {app}" in logctl("topic", "describe", changelog, "--usage").out
     for words in (("delete", changelog), ("alter", changelog, "--partitions", "2")):
-        first = logctl("topic", *words, "--dry-run", "-o", "json").json["consequences"][0]
+        first = logctl("topic", *words, "--allow=application-state,keys-split", "--dry-run", "-o", "json").json[
+            "consequences"
+        ][0]
         assert (first["severity"], first["fields"]["application"]) == ("warning", app)
     state.write_text(f"owner: shop\nscope: {{topics: ['{app}-*', '{app}.g*']}}\ntopics: [{{name: {app}-in}}]\n")
     applied = logctl("state", "apply", str(state), "--delete", "-y").err

@@ -364,7 +364,7 @@ def test_the_clusters_own_topics_are_safe(logctl: Logctl, internal: str, referen
     assert internal in [one["name"] for one in listed if one["internal"]]
     assert internal not in logctl("topic", "list", "--exclude-internal", "-o", "name").out.split()
     done = logctl("topic", "delete", internal, "-y", code=5)
-    assert f"topic {internal} is an internal topic\nhint: add --internal" in done.err
+    assert f"topic {internal} is an internal topic\nhint: to proceed anyway, add --allow internal-topic" in done.err
     spared = logctl("topic", "delete", "--matching", "__consumer_off*", "-y")
     assert f"topic {internal} is an internal topic and is skipped; nothing to do" in spared.err
     assert internal in reference.admin.list_topics()

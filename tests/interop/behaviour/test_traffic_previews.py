@@ -59,6 +59,8 @@ def test_records_without_a_key_are_counted_before_compaction_deletes_them(logctl
     write(cluster, name, [None] * 500, age_ms=3_600_000)
     write(cluster, name, map(str, range(1000)))
     change = "config", "set", "--topic", name, "cleanup.policy=compact"
+    logctl(*change, "-y", code=5)
+    change += ("--allow=keyless-records",)
     keyless = consequences(logctl, *change)["keyless-records"]
     assert (keyless["severity"], keyless["fields"]) == ("warning", {"topic": name, "sampled": 1500, "keyless": 500})
     logctl(*change, "-y")
@@ -82,16 +84,19 @@ def test_a_deletion_names_the_writer_and_the_topic_that_it_brings_back(logctl, f
     monkeypatch.setattr(recreation, "observe_topics", observe_then_write)
     monkeypatch.setattr(recreation, "_WATCH_S", 60)
     monkeypatch.setattr("logctl.admin.changes.aims._TIMEOUT_S", 60)
-    result = logctl("topic", "delete", name, "-y", "-o", "json").json
+    result = logctl("topic", "delete", name, "-y", "-o", "json", code=4).json
     assert [entry["kind"] for entry in result["consequences"]] == ["topic-written"]
-    assert [entry["kind"] for entry in result["remaining"]] == ["topic-recreated"]
+    assert [entry["kind"] for entry in result["remaining"]] == ["deleted-topic-exists"]
 
 
 def test_records_without_a_key_are_found_in_the_middle_of_a_partition(logctl, fresh, cluster):
     name = fresh("mixed")
     logctl("topic", "create", name, "--partitions", "1")
     write(cluster, name, ["a"] * 1500 + [None] * 1000 + ["a"] * 1500)
-    assert "keyless-records" in consequences(logctl, "config", "set", "--topic", name, "cleanup.policy=compact")
+    assert (
+        "--allow keyless-records"
+        in logctl("config", "set", "--topic", name, "cleanup.policy=compact", "-y", code=5).err
+    )
 
 
 def test_a_streams_application_is_named_when_its_input_grows_or_its_changelog_expires(logctl, fresh, cluster):
@@ -105,5 +110,7 @@ def test_a_streams_application_is_named_when_its_input_grows_or_its_changelog_ex
         "topic", "create", changelog, "--config=cleanup.policy=compact", "--config=message.timestamp.type=CreateTime"
     )
     for change in (growth, ("config", "set", "--topic", changelog, "cleanup.policy=delete")):
-        assert consequences(logctl, *change)["application-state"]["fields"]["application"] == application
+        logctl(*change, "-y", code=5)
+        found = consequences(logctl, *change, "--allow=application-state")
+        assert found["application-state"]["fields"]["application"] == application
     logctl("topic", "delete", changelog, "-y")

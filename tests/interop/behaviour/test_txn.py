@@ -198,7 +198,13 @@ def test_more_partitions_for_the_coordinators_topic_are_refused_or_previewed_as_
 ) -> None:
     with open_transaction(cluster, fresh("pay"), topic):
         preview = logctl(
-            "topic", "alter", "__transaction_state", "--partitions", "61", "--dry-run", code=int(cluster.name == OURS)
+            "topic",
+            "alter",
+            "__transaction_state",
+            "--partitions",
+            "61",
+            "--dry-run",
+            code=1 if cluster.name == OURS else 5,
         )
     if cluster.name == OURS:
         assert "__transaction_state" in preview.err

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 import pytest
 from confluent_kafka import Consumer
+from support.allowances import FIRST_ACL
 from support.clients.transactional import LAST, LIBRARIES
 from support.clients.watermarks import watermarks
 from support.clusters.engines import started
@@ -122,7 +123,7 @@ def node(engine: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         node = Node(running.address)
         grant = ["--principal", "User:other", "--operation", "all", "--transactional-id", "foreign", "-y"]
-        node.logctl("acl", "grant", *grant)
+        node.logctl("acl", "grant", FIRST_ACL, *grant)
         _create_internal_topics(node)
         yield node
 

@@ -21,7 +21,7 @@ def test_the_advice_of_an_empty_revocation_ends_the_access(broker):
     logctl("acl grant --principal User:eve --operation read --topic of- --pattern prefixed")
     with closing(Consumer({**config, "bootstrap.servers": broker.address("SASL_PLAINTEXT")})) as eve:
         settles(lambda: sorted(eve.list_topics(timeout=30).topics), ["of-ann", "of-others"])
-        result = logctl(revoke)
+        result = logctl(f"{revoke} --allow access-kept")
         assert "nothing to do" not in result.err
         [kept] = result.json["remaining"]
         logctl(kept["advice"].partition(": logctl ")[2])

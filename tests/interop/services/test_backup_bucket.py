@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import Producer
+from support.allowances import NO_LOGINS
 from support.clients import PATIENCE_S
 from support.clients.backups import commit, read_topic, run_killed, write_transactions
 from support.clusters.engines import ENGINES, started
@@ -53,7 +54,7 @@ def test_a_cluster_comes_back_from_a_bucket(tmp_path_factory, monkeypatch):
         with started("apache", folder("source")) as source, ThreadPoolExecutor(1) as pool:
             for topic, setting in TOPICS.items():
                 logctl(source, "topic", "create", topic, "--partitions", "3", "--config", setting)
-            logctl(source, "quota", "set", "--user", "alice", "producer_byte_rate=1MiB")
+            logctl(source, "quota", "set", NO_LOGINS, "--user", "alice", "producer_byte_rate=1MiB")
             traffic = pool.submit(write_until, source.address, stopped)
             try:
                 for _ in range(3):

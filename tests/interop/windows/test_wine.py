@@ -130,9 +130,12 @@ def test_records_keep_their_bytes(windows, client_settings):
 
 
 def test_an_exported_state_file_repairs_a_change_from_linux(windows, linux):
-    run(windows, f"logctl quota set --user {GROUP} producer_byte_rate=1MiB -y")
+    run(windows, f"logctl quota set --user {GROUP} producer_byte_rate=1MiB -y --allow quota-without-logins")
     save(windows, "state.yaml", run(windows, "logctl state export"))
-    assert linux.run(f"logctl quota set --user {GROUP} producer_byte_rate=2MiB -y").returncode == 0
+    assert (
+        linux.run(f"logctl quota set --user {GROUP} producer_byte_rate=2MiB -y --allow quota-without-logins").returncode
+        == 0
+    )
     run(windows, "logctl state plan state.yaml --exit-code", code=3)
     run(windows, "logctl state apply state.yaml -y")
     run(windows, "logctl state plan state.yaml --exit-code")

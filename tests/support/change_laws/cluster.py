@@ -2,12 +2,14 @@
 
 from pathlib import Path
 
+from support.allowances import NO_LOGINS
 from support.change_laws.commands import FILES
 from support.clusters.apache import apache_cluster
 from support.clusters.engine_matrix import APACHE_SETTINGS, HEAP, OUR_SETTINGS
 from support.clusters.local_cluster import several_up
 
 _SETTINGS = {
+    "allow.everyone.if.no.acl.found": "false",
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "2",  # so that a node can be drained
     "min.insync.replicas": "1",
@@ -20,7 +22,7 @@ _SETUP = (
     "topic create prices --replica-assignment 3:1 --config cleanup.policy=compact",
     "group reset billing --topic orders --topic prices --to-earliest",
     "acl grant --principal User:alice --operation describe --topic orders",
-    "quota set --user alice consumer_byte_rate=5MiB",
+    f"quota set --user alice consumer_byte_rate=5MiB {NO_LOGINS}",
     "user create alice --password env:PASSWORD",
     "reassign move __consumer_offsets:0 --to 1,2 --throttle none --allow fewer-replicas",
     "partition elect --all --preferred",

@@ -5,6 +5,7 @@ import re
 EXAMPLES = (
     "config set --topic orders retention.ms=7d max.message.bytes=2MiB",
     "config set --broker 1 log.retention.ms=9d",
+    "config unset --broker 1 log.retention.ms",  # or moves away from this broker would be refused
     "config set --group billing consumer.session.timeout.ms=50000",
     "config unset --topic orders retention.ms",
     "config append --topic prices cleanup.policy=delete",
@@ -27,7 +28,7 @@ EXAMPLES = (
     "acl preset team --principal User:bob",
     "acl revoke --principal User:alice --topic orders",
     "acl import acls.yaml",
-    "quota set --user alice producer_byte_rate=1MiB",
+    "quota set --user alice producer_byte_rate=1MiB --allow quota-without-logins",
     "quota set --ip 127.0.0.9 connection_creation_rate=100",
     "quota unset --user alice consumer_byte_rate",
     "quota import quotas.yaml",
@@ -56,7 +57,7 @@ EXAMPLES = (
     "topic alter prices --replication-factor 3",
     "topic alter prices --replication-factor 2",
     "topic alter orders --partitions 3 --config retention.ms=7d",
-    "topic alter prices --partitions 2",
+    "topic alter prices --partitions 2 --allow keys-split",
     "topic create events --partitions 2 --replication-factor 2 --config retention.ms=7d",
     "topic clone orders orders-v2",
     "topic delete orders-v2 prices",

@@ -92,7 +92,10 @@ class Judge:
 
     def undo(self, operator, applied, crash_after=None):
         """Undo a plan. A reversible plan must be undone in full, unless the cluster has changed since."""
-        operator, line = operator.deputy, f"audit undo {applied.plan_id}"
+        operator, line = (
+            operator.deputy,
+            f"audit undo {applied.plan_id} --allow topics-stranded,receiver-deletes-records",
+        )
         is_promised = is_reversible(applied.plan) and self.state == applied.after
         plan = self.preview(operator, line)
         if plan is None:

@@ -2,7 +2,8 @@
 
 A seed changes topic settings, broker defaults, partitions, replicas, an ACL, a user or a quota. The user is an
 administrator or the owner of one prefix, with or without rights on the cluster. Each route's dry run is compared with
-the command's, and a refused dry run is repeated with `--override-rules`.
+the command's, and a refused dry run is repeated with `--override-rules`. Harms are allowed, so that
+there are plans whose kinds can be compared.
 
 All routes could be wrong together, so the test also works out what the brokers would do. A change that deletes the
 case's records must be destructive, and is refused for a protected topic. A change that makes writes fail must warn.
@@ -17,7 +18,7 @@ from typing import NamedTuple
 import pytest
 from support.change_laws.operator import Crash
 from support.change_laws.route_cases import CaseBuilder
-from support.change_laws.secured_site import ADMIN, OPERATOR, OWNER
+from support.change_laws.secured_site import ADMIN, ALLOW, ALLOWED, OPERATOR, OWNER
 
 RISKS = ("safe", "disruptive", "destructive")
 SUBJECTS = ("settings", "defaults", "partitions", "replicas", "acls", "users", "quotas")
@@ -33,6 +34,10 @@ LEFT_OUT = {
 _ROUND = (*SUBJECTS, "settings", "settings", "settings")
 _OF_THE_ROUTE = re.compile("revert|drift|declared-in-file")
 """The kinds of warnings which say that a state file takes back a direct change, or must follow that change."""
+_AIMS = dict.fromkeys(
+    ("access-kept", "access-kept-by-cluster", "access-open", "access-withheld", "super-user"), "acls-overlap"
+) | dict.fromkeys(("quota-without-logins", "quota-shadowed"), "quota-unused")
+"""The unmet aims of a command, each with its kind in an undo or a state file, whose aim is only the recorded state."""
 _OVERRIDE = "--override-rules law"
 _FAILED, _DECLINED, _DENIED = 1, 5, 8
 
@@ -101,7 +106,7 @@ class _Routes:
     def verdicts(self):
         """Yield each route with its verdict. A change that a gate or an ACL refuses has only its earlier plan."""
         case, line = self._case, self._case.request.line
-        early = self._site.run(f"{line} --dry-run -o json {_OVERRIDE}", self._user, self._home)
+        early = self._site.run(f"{line} --dry-run -o json {ALLOW} {_OVERRIDE}", self._user, self._home)
         case.meanwhile()
         self._site.settle()
         command, plan = self._dry_run(line)
@@ -124,9 +129,9 @@ class _Routes:
 
     def _dry_run(self, line, home=None):
         """Return the verdict, and the plan unless the change is refused even with --override-rules."""
-        first = last = self._run(f"{line} --dry-run", home)
+        first = last = self._run(f"{line} --dry-run {ALLOW}", home)
         if first.code == _DECLINED:
-            last = self._run(f"{line} --dry-run {_OVERRIDE}", home)
+            last = self._run(f"{line} --dry-run {ALLOW} {_OVERRIDE}", home)
         if last.code:
             return Verdict(first.code, last.code), None
         plan = last.json
@@ -134,7 +139,7 @@ class _Routes:
         return Verdict(first.code, 0, *_assessment(plan, plan.get("consequences", ())), gates), plan
 
     def _playbook(self):
-        step = {"change": self._case.request.change, "with": self._case.request.arguments}
+        step = {"change": self._case.request.change, "with": self._case.request.arguments, "allow": ALLOWED}
         path = self._file("playbook", {"name": "law", "description": "One change.", "steps": [step]})
         result = self._run(f"playbook plan {path}")
         if result.code:
@@ -147,8 +152,9 @@ class _Routes:
     def _taken_over(self):
         """Let the command crash before its first step, and return the verdict on a colleague's resume."""
         author = self._site.operator(self._home)
+        login = self._site.login_options(self._user)
         with pytest.raises(Crash):
-            author.run(f"{self._case.request.line} -y {_OVERRIDE} {self._site.login_options(self._user)}", 1)
+            author.run(f"{self._case.request.line} -y {ALLOW} {_OVERRIDE} {login}", 1)
         verdict, _ = self._dry_run(f"audit resume {author.plan_id}", self._colleague)
         self._site.apply(f"audit undo {author.plan_id}", self._home)  # later cases must find no unfinished work
         return verdict
@@ -167,6 +173,6 @@ class _Routes:
 def _assessment(plan, consequences):
     """Return the risk, the kinds of the warning consequences, and the other warnings without their figures."""
     risk = max((step["risk"] for step in plan["steps"]), key=RISKS.index, default="nothing to do")
-    kinds = {entry["kind"] for entry in consequences if entry["severity"] == "warning"}
+    kinds = {_AIMS.get(entry["kind"], entry["kind"]) for entry in consequences if entry["severity"] == "warning"}
     own = (text for text in plan["warnings"] if not any(entry["message"] in text for entry in consequences))
     return risk, {kind for kind in kinds if not _OF_THE_ROUTE.search(kind)}, {re.sub(r"\d+", "N", text) for text in own}

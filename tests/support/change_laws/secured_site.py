@@ -20,6 +20,7 @@ from support.clusters.local_cluster import several_up
 from support.ports import free_port
 from support.waiting import wait_until
 
+from logctl.admin.changes.consequence_classes import kind_rows
 from logctl.common.identifiers import new_cluster_id
 from logctl.security.sasl.jaas import SCRAM_MODULE
 
@@ -42,6 +43,13 @@ topics:
     require: topic.retention_ms <= to_ms('30d')
     message: Keep records for at most 30 days.
 """
+ALLOWED = [
+    row.kind
+    for row in kind_rows().values()
+    if row.category.refuses and (row.kind == "unchecked" or row.subject.startswith(("Topics", "Access")))
+]
+"""The harms that random changes of settings, ACLs and quotas can do."""
+ALLOW = f"--allow {','.join(ALLOWED)}"
 _SETTINGS = QUICK | {
     "auto.create.topics.enable": "false",
     "offsets.topic.num.partitions": "1",
@@ -159,7 +167,7 @@ class SecuredSite:
     def apply(self, line, home="setup"):
         """Make a change as the administrator, whatever the rules say, and return the plan's id."""
         operator = self.operator(home)
-        result = operator.run(f"{line} -y --override-rules set-up {self.login_options(ADMIN)}")
+        result = operator.run(f"{line} -y --override-rules set-up {ALLOW} {self.login_options(ADMIN)}")
         assert result.code == 0, f"{line}: {result.err}"
         self.settle()
         return operator.plan_id

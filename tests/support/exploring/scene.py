@@ -14,6 +14,7 @@ from unittest.mock import patch
 
 from confluent_kafka import ConsumerGroupTopicPartitions, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
+from support.allowances import NO_LOGINS
 from support.clusters.metadata_barrier import MetadataBarrier
 from support.clusters.real_cluster import LOOPBACK, running_nodes
 from support.clusters.registry_process import NODE_SETTINGS, RegistryProcess
@@ -35,7 +36,7 @@ _SETTINGS = NODE_SETTINGS | {
 _CONTENTS = (
     "user create alice --password env:ALICE_PASSWORD",
     "acl preset consumer --principal User:alice --topic orders --group billing",
-    "quota set producer_byte_rate=1MiB --user alice",
+    f"quota set producer_byte_rate=1MiB --user alice {NO_LOGINS}",
     "schema register orders-value order.avsc",
     "config set --topic prices cleanup.policy=compact",
 )

@@ -53,3 +53,13 @@ def assessed(plan, seen=None, **cluster):
 def judged(operation, seen):
     """Plan the operation, and assess the plan."""
     return assessed(operation.plan(seen), seen)
+
+
+def warnings_of(plan):
+    """Return the sentences of the plan's warnings."""
+    return tuple(plan.document_warnings())
+
+
+def kinds_of(plan):
+    """Return the kinds of the plan's consequences."""
+    return [entry.kind for entry in plan.consequences]

@@ -6,6 +6,7 @@ import json
 import random
 from functools import partial
 
+from support.allowances import ANY_ACL
 from support.generators.acl_cases import NAMES, random_rule, stated
 from support.generators.permission_cases import REFUSALS, PermissionCase, codes_in, request_of
 from support.waiting import settles
@@ -60,8 +61,9 @@ def _decisions(clients):
     }
 
 
-def _stated(preview, kind, clients, is_open):
-    changes = [change for row in preview["consequences"] if row["kind"] == kind for change in row["fields"]["changes"]]
+def _stated(preview, label, clients, is_open):
+    rows = (row for row in preview["consequences"] if row["label"] == label)
+    changes = [change for row in rows for change in row["fields"]["changes"]]
     return {
         (*client, *resource, operation)
         for client in clients
@@ -79,12 +81,12 @@ def hold_previews_to_decisions(logctl, journal, clients, folder, seeds, *, is_op
 
     def change(*words):
         nonlocal allowed, compared
-        preview = logctl(*words, "--dry-run", "-o", "json").json
+        preview = logctl(*words, ANY_ACL, "--dry-run", "-o", "json").json
         if not preview["steps"]:
             return None
-        gained, lost = (_stated(preview, kind, clients, is_open) for kind in ("access-gained", "access-lost"))
+        gained, lost = (_stated(preview, label, clients, is_open) for label in ("Gains access", "Loses access"))
         assert (gained & allowed, lost - allowed) == (set(), set()), words
-        logctl(*words, "-y")
+        logctl(*words, ANY_ACL, "-y")
         allowed, compared = (allowed | gained) - lost, compared + len(gained | lost)
         settles(lambda: _decisions(clients) ^ allowed, set())
         return journal().out.split()[-1]

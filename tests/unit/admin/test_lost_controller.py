@@ -65,8 +65,8 @@ class Failover(ScriptedCluster):
     def create_other(self, partitions: int = 1, **settings: str) -> None:
         self.topics["t"], self.ids["t"], self.settings = [2] * partitions, OTHER_ID, settings
 
-    def run(self, operation: Any) -> Verified:
-        session = session_of(self.cluster, Deadline(20.0, lambda: self.now_s))
+    def run(self, operation: Any, *allowed: str) -> Verified:
+        session = session_of(self.cluster, Deadline(20.0, lambda: self.now_s))._replace(allowed=frozenset(allowed))
         plan = operation.plan(observe(session, operation.wants()))
         [event] = [event for event in execute(plan, session, run_health_checks) if isinstance(event, Verified)]
         return event
@@ -184,7 +184,7 @@ def test_a_topic_that_was_created_again_is_kept(failover: Failover, version: int
     for broker in failover.brokers.values():
         broker.versions["DeleteTopics"] = (1, version)
     failover.kill_at("DeleteTopics", is_applied=True, then=failover.create_other)
-    assert "another client" in failover.run(DeleteTopics(("t",))).sentence
+    assert "another client" in failover.run(DeleteTopics(("t",)), "deleted-topic-exists").sentence
     assert ("t" in failover.topics, failover.brokers[2].count("DeleteTopics")) == (True, repeats)
 
 

@@ -96,7 +96,8 @@ def test_a_capital_m_is_refused_in_options_and_retentions(text):
     ],
 )
 def test_a_retention_that_suggests_a_wrong_unit_gets_a_warning(configs, expected):
-    assert all(words in text for words, text in zip(expected, short_retention_warnings("t", configs), strict=True))
+    found = short_retention_warnings("t", configs)
+    assert all(words in entry.sentence for words, entry in zip(expected, found, strict=True))
 
 
 def test_trim_accepts_ages_from_zero_and_stops_at_1970():

@@ -4,6 +4,7 @@ from contextlib import closing
 from itertools import count
 
 import pytest
+from support.allowances import NO_LOGINS
 from support.change_laws.cluster import reset, three_nodes
 from support.change_laws.commands import EXAMPLES, LEFT_OUT
 from support.change_laws.judge import BrokenLaw, Judge
@@ -142,7 +143,7 @@ def test_random_changes(judge, operator, seed):
         "compact trigger prices",
         "partition transfer-leader orders:1 --to 3",
         "node drain 3",
-        "state apply state.yaml --delete",
+        "state apply state.yaml --delete --allow keys-split",
     ],
 )
 def test_a_crash_at_each_write(new_judge, operator, line):
@@ -155,8 +156,8 @@ def test_a_crash_at_each_write(new_judge, operator, line):
 @pytest.mark.parametrize(("law", "plant"), PLANTED)
 def test_a_planted_fault_breaks_its_law(judge, operator, monkeypatch, law, plant):
     def run():
-        line = "quota set --user alice producer_byte_rate=1MiB"
-        judge.preview(operator, "topic alter orders --partitions 3 --config segment.bytes=5")
+        line = f"quota set --user alice producer_byte_rate=1MiB {NO_LOGINS}"
+        judge.preview(operator, "topic alter orders --partitions 3 --config segment.bytes=5 --allow batches-refused")
         judge.undo(operator, judge.apply(operator, line, judge.preview(operator, line)))
         judge.apply(operator, line, judge.preview(operator, line), crash_after=2)
 

@@ -5,7 +5,7 @@ import pytest
 from logctl.admin.topics import changes
 from logctl.common.errors import Declined, OperationFailed, PartialFailure, StalePlan
 
-LIMIT = "{change: quota set, with: {user: NAME, limits: {producer_byte_rate: 1024}}}"
+LIMIT = "{change: quota set, with: {user: NAME, limits: {producer_byte_rate: 1024}}, allow: quota-without-logins}"
 SET = "{change: config set, with: {topic: NAME, settings: {max.message.bytes: 5000}}}"
 ASK = "{approve: Continue}"
 ELECT = "{change: partition elect, with: {preferred: true, everywhere: true}}"
@@ -32,7 +32,7 @@ def test_a_step_that_no_longer_holds_needs_a_decision(plan, kafka, name, choice,
     if was_there:
         plan(LIMIT).apply(yes=True)
     stop_at_approval(plan(f"{{for_each: [a], steps: [{LIMIT}]}}", ASK, WORK))
-    kafka.quota.set({"producer_byte_rate": 4096}, user=name).apply(yes=True)
+    kafka.quota.set({"producer_byte_rate": 4096}, user=name).apply(yes=True, allow=["quota-without-logins"])
     with pytest.raises(StalePlan, match=r"step 1.1 \(a\) no longer holds"):
         kafka.playbook.resume("last")
     assert not topics(kafka, name)

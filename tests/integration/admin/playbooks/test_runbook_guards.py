@@ -4,6 +4,7 @@ import re
 import shlex
 
 import pytest
+from support.allowances import LAST_ACL
 from support.untidy.access import acls_of, can_write
 from support.untidy.contents import untidy_cluster
 
@@ -27,7 +28,7 @@ def follow_hints(cluster, refusal):
 
 def test_offboarding_opens_nothing(cluster):
     cluster.create_topic("payroll", [(1,)])
-    cluster.run("acl", "revoke", "--principal", "User:shop", "-y")
+    cluster.run("acl", "revoke", "--principal", "User:shop", "-y", LAST_ACL)
     cluster.add_user("leaver", "write topic payroll", "read group pay-*", "read topic shared")
     cluster.add_user("stranger", "read topic sha*")
     if cluster.allows_everyone:
@@ -42,7 +43,7 @@ def test_offboarding_opens_nothing(cluster):
 
 def test_the_missing_rights_of_a_moved_group_are_named_before_any_change(cluster):
     cluster.create_topic("old", [(1,)])
-    cluster.run("acl", "revoke", "--principal", "User:shop", "-y")
+    cluster.run("acl", "revoke", "--principal", "User:shop", "-y", LAST_ACL)
     cluster.add_user("reader", "read topic old", "read group movers")
     cluster.add_user("bystander", "read topic old", "read group others", "describe topic new")
     cluster.add_user("prepared", "read topic old", "read topic ne*", "read group mov*")

@@ -8,6 +8,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from support.allowances import NO_LOGINS
 from support.change_laws.reader import Fact, StateReader
 from support.clusters.node import running_node
 from support.killed_commands import Kill, KillableCommands
@@ -22,7 +23,7 @@ from logctl.common.errors import StalePlan
 
 PARAMETERS = "parameters: {app: {type: topic, description: A user and a topic.}}\n"
 BACKFILL = """
-  - {change: quota set, with: {user: "${app}", limits: {producer_byte_rate: 1MiB}}}
+  - {change: quota set, with: {user: "${app}", limits: {producer_byte_rate: 1MiB}}, allow: quota-without-logins}
   - {change: topic create, with: {topics: ["${app}"]}}
   - {change: quota unset, with: {user: "${app}", limits: [producer_byte_rate]}}
 """
@@ -245,7 +246,7 @@ def forge_plan(address, plan_id, part_of, events):
 
 
 def test_a_forged_plan_is_run_by_no_job_and_undone_with_no_local_step(shell, ann, bob, address, name):
-    ann("quota", "set", "--user", name, "producer_byte_rate=1KiB", "-y")
+    ann("quota", "set", NO_LOGINS, "--user", name, "producer_byte_rate=1KiB", "-y")
     plan_id = ann.json("audit", "list")["plans"][-1]["name"]
     path = shell.write(f"  - {{change: topic create, with: {{topics: [{name}]}}}}")
     own_id = bob.json("playbook", "run", path, "-y")["name"]
@@ -257,6 +258,6 @@ def test_a_forged_plan_is_run_by_no_job_and_undone_with_no_local_step(shell, ann
     path = shell.write(f"  - {{change: topic create, with: {{topics: [{name}-2]}}}}")
     run_id = forge(address, path, step("1", "begun"))
     forge_plan(address, plan_id, f"{run_id}:1", ("planned", "begun"))
-    assert "producer_byte_rate" in bob("playbook", "resume", run_id, "--playbook", path, "--dry-run").err
+    assert "producer_byte_rate" in bob("playbook", "resume", run_id, "--playbook", path, "--dry-run", NO_LOGINS).err
     assert bob.json("playbook", "run", path, "-y")["name"] == run_id
     assert (has_quota(address, name), has_topic(address, f"{name}-2")) == (False, True)

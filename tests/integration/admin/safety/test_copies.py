@@ -5,6 +5,7 @@ import re
 from itertools import count
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.shared.record_copies import Stored, numbered, read, write
 
 from logctl.admin.copying import run
@@ -166,7 +167,7 @@ def test_the_newest_record_of_a_key_names_a_later_record_with_an_older_timestamp
 def test_a_pattern_reads_the_topics_that_the_user_may_read(logctl, fill):
     fill(numbered(2))
     logctl("record produce @-out --value secret")
-    logctl("acl grant --principal User:ANONYMOUS --topic @-out --operation describe")
+    logctl(f"acl grant {FIRST_ACL} --principal User:ANONYMOUS --topic @-out --operation describe")
     result = logctl("record consume @ @-o* --count", 4)
     assert (result.out, f"may not read: topic {logctl.topic}-out" in result.err) == ("2\n", True)
     logctl("record consume @-o*", 8)

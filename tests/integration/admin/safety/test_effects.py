@@ -5,6 +5,7 @@ from itertools import count
 
 import pytest
 from confluent_kafka.admin import AdminClient
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.change_laws.operator import Operator
 from support.clusters.node import running_node
 
@@ -105,7 +106,7 @@ def test_an_undo_is_judged_against_the_present_settings(site):
 @pytest.mark.parametrize("grant", ["--principal User:other", "--principal User:ANONYMOUS"], ids=["hidden", "unread"])
 def test_a_default_counts_as_reaching_a_topic_whose_settings_are_hidden(site, grant):
     site("topic create @ --partitions 1")
-    site(f"acl grant {grant} --topic @ --operation describe -y")
+    site(f"acl grant {FIRST_ACL} {grant} --topic @ --operation describe -y")
     [hidden] = [entry for entry in site.plan(LOWER_DEFAULT)["consequences"] if entry["kind"] == "hidden-topics"]
     assert (hidden["severity"], site.name in hidden["fields"]["topics"]) == ("warning", True)
     site.rules(topics="@", against="deletion")
@@ -127,9 +128,9 @@ def test_a_protected_group_that_the_user_may_not_describe_only_causes_a_warning(
     site("group reset @ --topic @ --to-earliest -y")
     site.rules(groups="@")
     site("topic delete @ --dry-run", code=5)
-    site("acl grant --principal User:other --group @ --operation read -y")
+    site(f"acl grant {FIRST_ACL} --principal User:other --group @ --operation read -y")
     assert "cannot be checked" in site("topic delete @ --dry-run").err
-    site("audit undo last -y")
+    site(f"audit undo last {LAST_ACL} -y")
 
 
 def test_a_saved_deletion_is_undone_whole(site):

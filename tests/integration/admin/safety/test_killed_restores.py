@@ -5,6 +5,7 @@ import shlex
 from unittest.mock import patch
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clusters.scram_node import scram_node
 from support.command_runner import run_command
 
@@ -20,9 +21,9 @@ def node(tmp_path_factory):
         for line in (
             "user create root --password env:P",
             "user create ann --password env:P",
-            "acl grant --principal User:ann --topic * --group * --operation all",
-            "acl grant --principal User:ann --cluster --operation alter --operation describe",
-            "acl grant --principal User:shop --topic * --transactional-id * --operation write",
+            f"acl grant {FIRST_ACL} --principal User:ann --topic * --group * --operation all",
+            f"acl grant {FIRST_ACL} --principal User:ann --cluster --operation alter --operation describe",
+            f"acl grant {FIRST_ACL} --principal User:shop --topic * --transactional-id * --operation write",
         ):
             done = node.logctl(*line.split(), "-y", P="plum")
             assert not done.code, done.err

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.change_laws.operator import Operator
 
 pytestmark = pytest.mark.smoke
@@ -11,10 +12,10 @@ pytestmark = pytest.mark.smoke
 def test_no_offset_is_promised_for_a_group_that_the_user_may_only_describe(logctl):
     logctl("group reset @ --topic @ --to-earliest -y")
     assert "groups-started" in logctl.consequences("topic alter @ --partitions 3")
-    logctl("acl grant --principal User:ANONYMOUS --group @ --operation describe -y")
+    logctl(f"acl grant {FIRST_ACL} --principal User:ANONYMOUS --group @ --operation describe -y")
     kinds = logctl.consequences("topic alter @ --partitions 3")
-    logctl("audit undo last -y")
-    assert ("groups-started" in kinds, "records-skipped" in kinds) == (False, True)
+    logctl(f"audit undo last {LAST_ACL} -y")
+    assert ("groups-started" in kinds, "first-records-skipped" in kinds) == (False, True)
 
 
 def test_more_replicas_than_brokers_are_named_without_the_clusters_validation(logctl):
@@ -79,8 +80,9 @@ def test_a_deletion_warns_of_the_offsets_that_this_user_cannot_save(logctl, tmp_
 
     assert warns() == (False, False)
     logctl(
-        "acl grant --deny-principal User:ANONYMOUS --group logctl-probe --topic logctl-probe --operation describe -y"
+        f"acl grant {FIRST_ACL} --deny-principal User:ANONYMOUS --group logctl-probe --topic logctl-probe "
+        "--operation describe -y"
     )
     limited = warns()
-    logctl("audit undo last -y")
+    logctl(f"audit undo last {LAST_ACL} -y")
     assert limited == (True, True)

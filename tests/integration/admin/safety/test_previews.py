@@ -7,6 +7,7 @@ pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 SET = "config set --topic @"
 COMPACT = f"{SET} cleanup.policy=compact"
 RESET = "group reset @ --topic @:0"
+HARMS = "--allow batches-refused,keyless-records,others-locked-out"
 
 
 @pytest.fixture(scope="module")
@@ -44,12 +45,12 @@ def logctl(new_operator):
         (f"{RESET} --to-earliest", "offsets-moved", "note", {"skipped": 0, "repeated": 4, "lag_before": 6}),
         (f"{RESET} --by-duration P1D", "offsets-moved", "note", {"repeated": 4}),
         (f"{RESET} --by-duration PT30M", "offsets-moved", "note", {"skipped": 6}),
-        ("acl grant --principal User:ann --operation read --topic @", "access-lost", "warning", {}),
+        ("acl grant --principal User:ann --operation read --topic @", "others-locked-out", "warning", {}),
         ("group delete @", "offsets-lost", "note", {"unread": 6, "read": 4}),
     ],
 )
 def test_a_preview_counts_what_the_change_costs(logctl, line, kind, severity, figures):
-    found = logctl.consequences(line)[kind]
+    found = logctl.consequences(f"{line} {HARMS}")[kind]
     assert (found["severity"], {name: found["fields"][name] for name in figures}) == (severity, figures)
 
 
@@ -63,7 +64,7 @@ def test_a_preview_counts_what_the_change_costs(logctl, line, kind, severity, fi
     ],
 )
 def test_a_preview_names_no_harm_that_cannot_happen(logctl, line, kind):
-    assert kind not in logctl.consequences(line)
+    assert kind not in logctl.consequences(f"{line} {HARMS}")
 
 
 @pytest.mark.parametrize("line", ["topic trim @ --before 1d", "topic trim @:1 --to-latest"])
@@ -78,14 +79,14 @@ def test_a_trim_that_selects_no_record_has_no_step(logctl, line):
         (f"{SET} retention.ms=-1", "safe"),
         (f"{SET} retention.ms=0", "destructive"),
         (COMPACT, "destructive"),
-        ("quota set --user ann producer_byte_rate=1MiB", "safe"),
-        ("quota set --user ann producer_byte_rate=10", "disruptive"),
+        ("quota set --client ann producer_byte_rate=1MiB", "safe"),
+        ("quota set --client ann producer_byte_rate=10", "disruptive"),
         (f"{RESET} --to-latest", "disruptive"),
         ("group delete @", "destructive"),
     ],
 )
 def test_a_dry_run_gives_the_risk_and_writes_nothing(logctl, line, risk):
-    assert [step["risk"] for step in logctl.plan(line)["steps"]] == [risk]
+    assert [step["risk"] for step in logctl.plan(f"{line} {HARMS}")["steps"]] == [risk]
 
 
 @pytest.mark.parametrize(
@@ -99,6 +100,20 @@ def test_a_dry_run_gives_the_risk_and_writes_nothing(logctl, line, risk):
 )
 def test_an_impossible_change_is_refused_before_any_write(logctl, line, code, reason):
     assert reason in logctl(f"{line} -y", code).err
+    assert logctl.writes == []
+
+
+@pytest.mark.parametrize(
+    ("line", "kind"),
+    [
+        (COMPACT, "keyless-records"),
+        (f"{SET} max.message.bytes=100", "batches-refused"),
+        ("quota set --user ann producer_byte_rate=1MiB", "quota-without-logins"),
+        ("acl grant --principal User:ann --operation read --topic @", "others-locked-out"),
+    ],
+)
+def test_measured_harm_is_refused_before_any_write(logctl, line, kind):
+    assert logctl(f"{line} -y", 5).err.endswith(f"add --allow {kind}\n")
     assert logctl.writes == []
 
 
@@ -120,6 +135,6 @@ def test_a_broker_setting_reaches_only_topics_without_an_override(logctl, new_op
 @pytest.mark.parametrize(
     "line", ["topic delete {}", "topic alter {} --partitions 9", "config set --topic {} cleanup.policy=delete"]
 )
-def test_harm_to_the_topic_of_a_service_is_a_warning(logctl, line):
+def test_a_topic_with_only_the_name_of_a_service_gets_a_warning(logctl, line):
     logctl("topic create _schemas --partitions 1 --config cleanup.policy=compact --if-not-exists")
-    assert logctl.consequences(line.format("_schemas"))["service-state"]["severity"] == "warning"
+    assert logctl.consequences(line.format("_schemas"))["service-topic"]["severity"] == "warning"

@@ -5,6 +5,7 @@ import re
 from unittest.mock import patch
 
 import pytest
+from support.allowances import FIRST_ACL, LAST_ACL, NO_LOGINS
 
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import ClusterTarget, open_session
@@ -99,13 +100,13 @@ def test_a_topic_keeps_a_value_that_it_inherited_from_another_default(logctl, sa
 
 def test_acls_and_quotas_return_only_on_request_and_last(logctl, save, restore):
     acl = "--principal User:@ --operation read --topic @-unused -y"
-    logctl(f"acl grant {acl}")
-    logctl("quota set producer_byte_rate=10MiB --user @ -y")
+    logctl(f"acl grant {FIRST_ACL} {acl}")
+    logctl(f"quota set producer_byte_rate=10MiB --user @ -y {NO_LOGINS}")
     logctl(save)
-    logctl(f"acl revoke {acl}")
+    logctl(f"acl revoke {LAST_ACL} {acl}")
     logctl("quota unset producer_byte_rate --user @ -y")
     for option, later in ("", []), ("--acls", ["acl.grant"]), ("--acls --quotas", ["quota.change", "acl.grant"]):
-        steps = logctl.plan(f"{restore} --as @-copy {option}")["steps"]
+        steps = logctl.plan(f"{restore} --as @-copy {option} {FIRST_ACL}")["steps"]
         assert [step["action"] for step in steps] == ["backup-topic.restore", *later]
 
 

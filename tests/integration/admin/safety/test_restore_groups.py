@@ -5,6 +5,7 @@ from contextlib import closing
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.change_laws.operator import Crash
 from support.clients.backups import write_transactions
 from support.clients.committed import Committed
@@ -95,9 +96,9 @@ def test_offsets_are_set_only_after_a_member_has_given_up_the_deleted_topic(logc
 
 def test_a_denied_group_does_not_keep_the_topic_closed(logctl, restore):
     logctl("topic delete @ -y")
-    logctl("acl grant --principal User:ANONYMOUS --operation describe --group @ -y")
+    logctl(f"acl grant {FIRST_ACL} --principal User:ANONYMOUS --operation describe --group @ -y")
     [remaining] = logctl(restore, 4).json["remaining"]
-    logctl("acl revoke --principal User:ANONYMOUS --operation describe --group @ -y")
+    logctl(f"acl revoke {LAST_ACL} --principal User:ANONYMOUS --operation describe --group @ -y")
     assert (remaining["kind"], logctl.keys(), logctl.settings()) == ("groups-not-restored", "abcd", {})
 
 

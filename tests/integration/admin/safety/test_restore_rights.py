@@ -5,6 +5,7 @@ import shlex
 from unittest.mock import patch
 
 import pytest
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.clusters.scram_node import scram_node
 from support.command_runner import run_command
 
@@ -19,8 +20,8 @@ def node(tmp_path_factory):
         rights = " ".join(f"--operation {name}" for name in ("create", "delete", "read", "write", "describe-configs"))
         for line in (
             "user create ann --password env:P",
-            f"acl grant --principal User:ann --topic * {rights}",
-            "acl grant --principal User:bob --cluster --operation describe",
+            f"acl grant {FIRST_ACL} --principal User:ann --topic * {rights}",
+            f"acl grant {FIRST_ACL} --principal User:bob --cluster --operation describe",
         ):
             done = node.logctl(*line.split(), "-y", P="plum")
             assert not done.code, done.err
@@ -82,17 +83,17 @@ def test_a_restore_does_not_end_while_temporary_acls_stay(node, ann, sees_acls):
     denials = (
         f"--deny-principal User:ann --deny-principal User:logctl-restore/User:ann --topic {name} --operation write"
     )
-    administer(f"acl grant {denials}")
+    administer(f"acl grant {FIRST_ACL} {denials}")
     sight = "--principal User:ann --cluster --operation describe"
     if sees_acls:
-        administer(f"acl grant {sight}")
+        administer(f"acl grant {FIRST_ACL} {sight}")
     try:
         assert "temporary ACLs" in ann("audit resume last -y", 4).err
         for options in "-y", "--give-up --dry-run", "--give-up -y":
             refusal = ann(f"backup restore --topic {name} {options}", 8).err
     finally:
         if sees_acls:
-            administer(f"acl revoke {sight}")
+            administer(f"acl revoke {LAST_ACL} {sight}")
     administer(re.findall("`logctl (acl revoke [^`]+)`", refusal)[0] if sees_acls else f"acl revoke {denials}")
     ann(f"backup restore --topic {name} --give-up -y")
     ann(f"record produce {name}")
@@ -105,7 +106,7 @@ def test_a_restore_without_the_right_to_write_changes_nothing(node, ann, option)
     if option:
         ann(f"topic create {name}")
         ann(f"record produce {name}")
-    node.logctl(*f"acl grant --deny-principal User:ann --topic {name} --operation write -y".split())
+    node.logctl(*f"acl grant {FIRST_ACL} --deny-principal User:ann --topic {name} --operation write -y".split())
     assert f"needs Write on topic {name}" in ann(f"backup restore --topic {name} {option} -y", 8).err
     assert (name in ann("topic list").out) == bool(option)
     if option:
@@ -121,7 +122,7 @@ def test_a_point_keeps_the_offsets_of_a_group_that_its_user_cannot_see(node, ann
     ann("topic create shared")
     ann("record produce shared")
     admin("group reset others --topic shared --to-latest -y")
-    admin("acl grant --principal User:bob --group others --operation read -y")
+    admin(f"acl grant {FIRST_ACL} --principal User:bob --group others --operation read -y")
     admin("backup create --topic shared")
     assert "whose earlier offsets are kept" in ann("backup create --topic shared").err
     assert "set the offsets of group others" in admin("backup restore --topic shared --as seen --dry-run").out

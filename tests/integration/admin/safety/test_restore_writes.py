@@ -1,6 +1,7 @@
 """A restore compares and appends records exactly, and commits none behind the record of another producer."""
 
 import pytest
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.waiting import wait_until
 
 from logctl.admin.configs.closing_marker import marker_of
@@ -105,7 +106,7 @@ def test_nothing_is_sent_behind_a_record_that_came_after_the_comparison(logctl, 
 
 
 def test_a_refused_batch_and_a_lower_end_offset_are_failures(logctl, partition):
-    logctl("config set --topic @ max.message.bytes=200 -y")
+    logctl("config set --topic @ max.message.bytes=200 -y --allow batches-refused")
     with pytest.raises(LogctlError) as refused:
         write(partition.appender(), UNMERGED)
     assert refused.value.kafka_name == "MESSAGE_TOO_LARGE"
@@ -199,11 +200,11 @@ class TestBrokersThatCannotCloseTopics:
 
         monkeypatch.setattr(type(partition.cluster.client), "principal", "User:ANONYMOUS")
         acls = "--principal User:ANONYMOUS --principal User:shop --operation all --topic @ -y"
-        logctl(f"acl grant {acls}")
+        logctl(f"acl grant {FIRST_ACL} {acls}")
         guard = partition.guard()
         for begin in guard.close, guard.seal, lambda: guard.before_creation({}):
             begin()
             wait_until(lambda: denied() == {"User:shop", "User:logctl-restore/User:shop"}, "the denial")
             guard.open()
             wait_until(lambda: not denied(), "the end of the denial")
-        logctl(f"acl revoke {acls}")
+        logctl(f"acl revoke {LAST_ACL} {acls}")

@@ -5,6 +5,7 @@ from unittest.mock import patch
 
 import pytest
 from confluent_kafka import Consumer
+from support.allowances import FIRST_ACL
 from support.change_laws.operator import Crash
 from support.clients.librdkafka import SILENCE
 
@@ -185,7 +186,7 @@ def test_a_restore_removes_only_its_own_temporary_acls(logctl):
         return {acl["principal"] for acl in logctl(f"acl list --topic {topic} -o json").json["acls"]}
 
     own, other = f"{logctl.topic}-own", f"{logctl.topic}-other"
-    logctl(f"acl grant --deny-principal User:banned --operation write --topic {own} -y")
+    logctl(f"acl grant {FIRST_ACL} --deny-principal User:banned --operation write --topic {own} -y")
     with open_session(ClusterTarget(logctl.bootstrap), 60) as session:
         for topic, principals in (other, ["User:shop"]), (own, ["User:shop"]), (own, []):
             deny_only(session.cluster, topic, principals, session.deadline)

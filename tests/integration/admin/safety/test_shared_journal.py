@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
+from support.allowances import FIRST_ACL, NO_LOGINS
 from support.change_laws.operator import Crash
 from support.shared.record_copies import numbered, write
 from support.waiting import wait_until
@@ -199,8 +200,8 @@ def test_published_rules_bind_colleagues_and_protect_themselves(ann, bob, tmp_pa
     for line in (
         f"topic delete {ann.topic}",
         f"audit undo {creation}",
-        "topic delete _logctl_rules",
-        "topic trim _logctl_rules --to-latest",
+        "topic delete _logctl_rules --internal",
+        "topic trim _logctl_rules --to-latest --allow service-state",
         "audit unshare",
     ):
         bob(f"{line} -y", code=5)
@@ -277,11 +278,11 @@ def test_a_colleague_plans_the_same_steps_as_the_author(ann, bob):
         "topic trim @:0 --before-offset 1",
         "config set --topic @ cleanup.policy=compact",
         "group delete @",
-        "acl grant --principal User:shop --operation read --topic @-new",
-        "quota set producer_byte_rate=10MiB --user @",
+        f"acl grant {FIRST_ACL} --principal User:shop --operation read --topic @-new",
+        f"quota set producer_byte_rate=10MiB --user @ {NO_LOGINS}",
     ):
         own, plan_id = ann.plan(line), interrupted(ann, f"{line} -y")
-        assert steps(bob.plan(f"audit resume {plan_id}")) == steps(own)
+        assert steps(bob.plan(f"audit resume {plan_id} {FIRST_ACL} {NO_LOGINS}")) == steps(own)
         bob(f"audit close {plan_id} -y")
 
 

@@ -114,7 +114,8 @@ def test_state_files_neither_export_nor_revert_temporary_values(logctl, line):
 def test_a_trigger_that_leaves_old_records_fails(logctl):
     logctl("config set --topic @ min.compaction.lag.ms=1d -y")
     logctl.write("aa")
-    assert "old records remain in partition 0" in logctl(TRIGGER, code=1).err
+    assert "--allow compaction-waits" in logctl(TRIGGER, code=5).err
+    assert "old records remain in partition 0" in logctl(f"{TRIGGER} --allow compaction-waits", code=1).err
 
 
 def test_a_killed_trim_leaves_no_retention_limit_and_its_repair_keeps_a_later_value(logctl):

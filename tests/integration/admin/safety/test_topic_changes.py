@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
         ("topic trim @ --to-latest", "destructive"),
         ("topic alter @ --config retention.ms=1min", "destructive"),
         ("topic alter @ --config cleanup.policy=compact", "destructive"),
-        ("audit undo last", "destructive"),
+        ("audit undo last --allow later-records-deleted", "destructive"),
         ("topic alter @ --partitions 3", "disruptive"),
     ],
 )
@@ -30,6 +30,22 @@ def test_a_risky_change_needs_a_confirmation(logctl, line, risk):
     assert [step["risk"] for step in logctl.plan(line)["steps"]] == [risk]
     logctl(line, code=5)
     assert logctl.writes == []
+
+
+def test_the_undo_of_a_creation_counts_and_keeps_later_records(logctl):
+    logctl.write("abc")
+    refusal = logctl("audit undo last -y", code=5).err
+    assert ("up to 3 records written since" in refusal, logctl.keys()) == (True, "abc")
+    logctl("audit undo last -y --allow later-records-deleted")
+    logctl("topic describe @", code=1)
+
+
+def test_a_compacted_topic_gets_partitions_only_while_it_is_empty(logctl):
+    logctl("topic alter @ --config cleanup.policy=compact -y")
+    logctl("topic alter @ --partitions 3 -y")
+    logctl.write("a")
+    assert "--allow keys-split" in logctl("topic alter @ --partitions 4 -y", code=5).err
+    logctl("topic alter @ --partitions 4 -y --allow keys-split")
 
 
 @pytest.mark.parametrize(

@@ -77,7 +77,7 @@ def test_unknown_readers_make_a_loss_a_warning(logctl, monkeypatch):
     for doubt, severity in (("", "note"), ("you lack permission", "warning")):
         monkeypatch.setattr(GroupPositions, "doubt", doubt)
         for line in ("topic delete @", "topic trim @ --to-latest"):
-            [row] = logctl.consequences(line).values()
+            [row] = (row for row in logctl.consequences(line).values() if row["source"] == "estimate")
             assert (row["severity"], row["fields"]["records"]) == (severity, 2)
 
 

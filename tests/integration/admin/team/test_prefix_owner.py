@@ -131,7 +131,7 @@ def test_no_denial_is_reported_as_a_timeout_or_as_an_absence(site):
 def test_the_teams_topics_can_still_be_named(site, tmp_path):
     assert "_logctl_journal" in site.owner("topic list _logctl* -C shop").out
     assert "_logctl_journal" in site.admin("topic list").out
-    site.admin("topic delete _logctl_journal --dry-run")
+    site.admin("topic delete _logctl_journal --internal --dry-run")
     site.admin(f"backup create --store {tmp_path} --topic _logctl_journal")
     assert "_logctl_journal" in site.admin(f"backup create --store {tmp_path} --dry-run").out
 

@@ -3,6 +3,7 @@
 import json
 from functools import partial
 
+from support.allowances import FIRST_ACL
 from support.clients.shop import logctl
 from support.clusters.data_folder import data_folder
 from support.command_runner import run_command
@@ -30,7 +31,7 @@ def test_a_move_reports_only_replicas_and_runs_unthrottled_for_a_user_who_may_no
             return done if code else json.loads(done.out)
 
         def grant(*words):
-            logctl(addresses[0], "acl", "grant", "--principal", "User:ANONYMOUS", *words, "-y")
+            logctl(addresses[0], "acl", "grant", FIRST_ACL, "--principal", "User:ANONYMOUS", *words, "-y")
 
         logctl(addresses[0], "topic", "create", "t", "--replica-assignment", "1")
         settles(lambda: exit_codes(addresses, "topic", "describe", "t"), {0})

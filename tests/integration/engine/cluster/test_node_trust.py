@@ -2,6 +2,7 @@
 
 from contextlib import ExitStack, closing
 
+from support.allowances import ANY_ACL
 from support.clusters.data_folder import data_folder
 from support.clusters.node import Node, running_node
 from support.clusters.real_cluster import start_together
@@ -42,7 +43,7 @@ def test_a_client_that_may_read_may_not_fetch_as_a_follower(tmp_path):
     with data_folder(tmp_path / "acls") as folder:
         folder.up("--nodes", 2, "-c", f"authorizer.class.name={STANDARD}", "-c", "allow.everyone.if.no.acl.found=true")
         folder.admin("topic", "create", "t", "--replica-assignment", "1:2", "--config", "min.insync.replicas=2")
-        folder.admin("acl", "grant", "--principal", "User:*", "--operation", "describe", "--cluster", "-y")
+        folder.admin("acl", "grant", ANY_ACL, "--principal", "User:*", "--operation", "describe", "--cluster", "-y")
         folder.admin("record", "produce", "t", stdin=b"x\n")
         assert errors_of_follower_fetches(folder.port, folder.port) == {errors.TOPIC_AUTHORIZATION_FAILED}
         with closing(Client(folder.controller_port(1))) as client:

@@ -10,6 +10,7 @@ from random import Random
 from typing import Any
 
 import pytest
+from support.allowances import ANY_ACL, NO_LOGINS
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.clusters.registry import avro_record, running_registry
 from support.command_runner import CommandResult, run_command
@@ -74,7 +75,7 @@ def create_items_of_each_kind(source: MirrorSide, monkeypatch: pytest.MonkeyPatc
     create_registry_topic(source)
     for group, *topics in (("billing", "orders", "pii"), ("__probe-1", "orders"), ("test-1", "orders")):
         commit(source, group, *topics)
-    source.logctl("quota", "set", "--user", "ann", "producer_byte_rate=1MiB", "-y")
+    source.logctl("quota", "set", NO_LOGINS, "--user", "ann", "producer_byte_rate=1MiB", "-y")
     monkeypatch.setenv("PASSWORD", "a password")
     source.logctl("user", "create", "ann", "--password", "env:PASSWORD", "-y")
     for resource in (("--topic", "orders"), ("--topic", "pii"), ("--transactional-id", "t")):
@@ -196,7 +197,7 @@ def test_what_a_user_may_not_list_is_unknown(tmp_path: Path) -> None:
     with cluster_pair(tmp_path, {**SETTINGS, "super.users": "", "allow.everyone.if.no.acl.found": "true"}) as pair:
         pair.source.create("orders")
         pair.source.fill("orders", 1)
-        grant = ("acl", "grant", "-y", "--force", "--operation", "all")
+        grant = ("acl", "grant", ANY_ACL, "-y", "--force", "--operation", "all")
         pair.source.logctl(*grant, "--principal", "User:ANONYMOUS", "--topic", "orders")
         pair.source.logctl(*grant, "--principal", "User:admin", "--topic", "*")
         run_command(*grant, "--principal", "User:admin", "--cluster", "-b", pair.source.address)
@@ -224,7 +225,7 @@ def test_topics_that_acls_hide_are_named_and_need_a_decision(tmp_path: Path) -> 
             source.create(topic)
             source.fill(topic, 1)
         commit(source, "secret", "orders")
-        grant = ("acl", "grant", "-y", "--force", "--operation", "all")
+        grant = ("acl", "grant", ANY_ACL, "-y", "--force", "--operation", "all")
         source.logctl(*grant, "--principal", "User:ANONYMOUS", "--topic", "orders")
         source.logctl(*grant, "--principal", "User:ann", "--topic", "theirs")
         source.logctl(*grant, "--deny-principal", "User:ann", "--topic", "orders")
@@ -251,7 +252,7 @@ def test_describe_on_every_group_lists_every_group(tmp_path: Path) -> None:
         pair.source.create("orders")
         pair.source.fill("orders", 1)
         commit(pair.source, "billing", "orders")
-        grant = ("acl", "grant", "-y", "--force", "--operation")
+        grant = ("acl", "grant", ANY_ACL, "-y", "--force", "--operation")
         pair.source.logctl(*grant, "describe", "--principal", "User:ANONYMOUS", "--group", "*")
         run_command(*grant, "all", "--principal", "User:admin", "--cluster", "-b", pair.source.address)
         pair.run_once()
@@ -370,7 +371,7 @@ def test_the_account_compares_both_clusters_and_can_be_worked_off(
         return {label: reason for label, reason in listed.items() if reason != "internal"}
 
     def set_up(side: MirrorSide) -> None:
-        side.logctl("quota", "set", "--user", "ann", "producer_byte_rate=1MiB", "-y")
+        side.logctl("quota", "set", NO_LOGINS, "--user", "ann", "producer_byte_rate=1MiB", "-y")
         side.logctl("user", "create", "ann", "--password", "env:PASSWORD", "-y")
         side.logctl(*grant, "read", "--topic", "*")
         side.admin.change("broker", "1", {"log.retention.ms": "2592000000"})
@@ -382,7 +383,7 @@ def test_the_account_compares_both_clusters_and_can_be_worked_off(
     create_registry_topic(source)
     set_up(source)
     source.logctl(*grant, "write", "--transactional-id", "t", "--topic", "orders")
-    target.logctl("quota", "set", "--user", "ann", "producer_byte_rate=2MiB", "-y")
+    target.logctl("quota", "set", NO_LOGINS, "--user", "ann", "producer_byte_rate=2MiB", "-y")
     with running_registry() as old, running_registry() as new:
         for context, side, url in (("old", source, old.url), ("new", target, new.url)):
             run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={url}")

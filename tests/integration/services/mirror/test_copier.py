@@ -8,6 +8,7 @@ from contextlib import ExitStack, contextmanager
 from functools import cache
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clusters.engines import started
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide
 from support.clusters.registry_process import NODE_SETTINGS
@@ -351,7 +352,7 @@ def test_an_error_that_recurs_stops_its_topic_with_the_brokers_reason(pair, prot
 def test_a_topic_that_must_not_be_written_stops_until_the_right_is_granted(pair, protocol):
     name = new_topic(pair)
     pair.source.fill(name, 3)
-    grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--topic", name, "--yes", "--operation"
+    grant = "acl", "grant", FIRST_ACL, "--principal", "User:ANONYMOUS", "--topic", name, "--yes", "--operation"
     pair.target.logctl(*grant, "read")
     with driven_copier(pair, name) as run:
         stop = run.await_stop()

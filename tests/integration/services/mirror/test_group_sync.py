@@ -5,6 +5,7 @@ from contextlib import ExitStack
 import pytest
 from confluent_kafka import Consumer
 from confluent_kafka import TopicPartition as KafkaPartition
+from support.allowances import FIRST_ACL
 from support.clients.live_groups import dead_member
 from support.clusters.mirrors import PATIENCE_S, cluster_pair
 from support.ports import free_port
@@ -426,7 +427,7 @@ def test_denied_groups_are_one_problem_with_the_side_and_the_right(mirror_of, pa
         commit(mirror.source, group, topic, 2)
     mirror.follow()
     for group in f"{topic}-1", f"{topic}-2":
-        grant = "acl", "grant", "--principal", "User:other", "--operation", "read", "--group", group, "--yes"
+        grant = "acl", "grant", FIRST_ACL, "--principal", "User:other", "--operation", "read", "--group", group, "--yes"
         getattr(pair, side).logctl(*grant)
     [problem] = mirror.follower.run_once(patience())
     assert problem.problem == f"the {side} cluster denies access to groups {topic}-1, {topic}-2"

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clients.tier_commands import TierCommands
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, cluster_pair
 from support.clusters.tier import stored_files, tier_settings
@@ -98,7 +99,7 @@ def test_a_topic_that_cannot_be_read_is_not_guessed(pair: ClusterPair) -> None:
             ("--allow-principal", "User:*", "--operation", "all"),
             ("--deny-principal", "User:*", "--operation", "read"),
         ):
-            pair.source.logctl("acl", "add", "--topic", topic, *rule, "--yes")
+            pair.source.logctl("acl", "add", FIRST_ACL, "--topic", topic, *rule, "--yes")
     rows, _ = planned(pair, *only("denied"))
     assert {topic: row["action"] for topic, row in rows.items()} == {
         "denied-connect-status": "skip",

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from support.allowances import ANY_ACL, LAST_ACL
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
@@ -208,8 +209,8 @@ def test_without_the_right_delete_the_brokers_keep_the_retention(pair: ClusterPa
     source.create("denied")
     source.fill("denied", 5)
     acl = "User:ANONYMOUS", "--topic", "denied", "--yes", "--force"
-    target.logctl("acl", "grant", "--principal", *acl, "--operation", "all")
-    deny = "acl", "grant", "--deny-principal", *acl, "--operation", "delete"
+    target.logctl("acl", "grant", ANY_ACL, "--principal", *acl, "--operation", "all")
+    deny = "acl", "grant", ANY_ACL, "--deny-principal", *acl, "--operation", "delete"
     target.logctl(*deny)
     assert "lacks Delete" in run(pair, "denied")
     purge(source, "denied")
@@ -217,7 +218,7 @@ def test_without_the_right_delete_the_brokers_keep_the_retention(pair: ClusterPa
     assert (value(target, "denied"), count(target, "denied")) == (WEEK, 5)
     assert differences(pair, "denied") == ({}, {RETENTION: "1"})
     assert "lacks Delete" in target.logctl("mirror", "status", "denied").err
-    target.logctl("acl", "revoke", "--deny-principal", *acl)
+    target.logctl("acl", "revoke", LAST_ACL, "--deny-principal", *acl)
     assert "lacks Delete" not in run(pair, "denied")
     assert value(target, "denied") == HELD_RETENTION
     assert "logctl mirror status" in target.logctl("topic", "describe", "denied").out
@@ -256,8 +257,12 @@ def test_a_deleted_mirror_leaves_the_retention_and_names_the_rest(pair: ClusterP
 def test_a_deleted_mirror_applies_its_settings_and_acls_on_request(pair: ClusterPair) -> None:
     source, target = pair
     source.create("given", 1, {"message.timestamp.type": "LogAppendTime"})
-    source.logctl("acl", "grant", "--principal", "User:ANONYMOUS", "--operation", "all", "--topic", "given", "-y")
-    target.logctl("acl", "grant", "--principal", "User:*", "--operation", "all", "--topic", "given", "-y", "--force")
+    source.logctl(
+        "acl", "grant", ANY_ACL, "--principal", "User:ANONYMOUS", "--operation", "all", "--topic", "given", "-y"
+    )
+    target.logctl(
+        "acl", "grant", ANY_ACL, "--principal", "User:*", "--operation", "all", "--topic", "given", "-y", "--force"
+    )
     pair.run_once("--mirror", "given", "--topic", "given", "--acls")
     [rule] = consequences(target, "delete", "given")["acls-held-back"]["acls"]
     assert "User:ANONYMOUS" in rule

@@ -8,6 +8,7 @@ from contextlib import nullcontext
 
 import confluent_kafka
 import pytest
+from support.allowances import FIRST_ACL
 from support.clusters.mirrors import PATIENCE_S, cluster_pair
 from support.waiting import wait_until
 
@@ -193,7 +194,7 @@ def test_without_the_right_to_read_a_trim_deletes_less_and_says_so(pair, writer)
         write(writer, "closed", 0, [time_ms])
         writer.commit_transaction(PATIENCE_S)
     rights = "--operation", "delete", "--operation", "describe-configs"
-    pair.target.logctl("acl", "grant", "--principal", "User:ANONYMOUS", *rights, "--topic", "closed", "-y")
+    pair.target.logctl("acl", "grant", FIRST_ACL, "--principal", "User:ANONYMOUS", *rights, "--topic", "closed", "-y")
     assert "without Read" in pair.target.logctl("topic", "trim", "closed", "--before", f"@{OLD_MS + 2}", "-y").err
     done = pair.target.logctl("record", "offsets", "closed", "-o", "json")
     assert (json.loads(done.out)["partitions"][0]["earliest"], done.err) == (1, "")

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from support.allowances import ANY_ACL
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
@@ -33,18 +34,22 @@ def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:
     with cluster_pair(tmp_path_factory.mktemp("pair"), AUTHORIZER) as pair:
         for side in pair:
             grant(side, MIRROR_USER, "all", "*")
-            side.logctl("acl", "grant", "--principal", MIRROR_USER, "--operation", "all", "--group", "*", "--yes")
+            side.logctl(
+                "acl", "grant", ANY_ACL, "--principal", MIRROR_USER, "--operation", "all", "--group", "*", "--yes"
+            )
         pair.target.admin.change("broker", "1", {"log.retention.ms": "60000000"})
         yield pair
 
 
 def grant(side: MirrorSide, principal: str, operation: str, topic: str, flag: str = "--principal") -> None:
-    side.logctl("acl", "grant", flag, principal, "--operation", operation, "--topic", topic, "--yes", "--force")
+    side.logctl(
+        "acl", "grant", ANY_ACL, flag, principal, "--operation", operation, "--topic", topic, "--yes", "--force"
+    )
 
 
 def revoke(side: MirrorSide, principal: str, topic: str) -> None:
     for flag in ("--principal", "--deny-principal"):
-        side.logctl("acl", "revoke", flag, principal, "--topic", topic, "--yes", "--force")
+        side.logctl("acl", "revoke", ANY_ACL, flag, principal, "--topic", topic, "--yes", "--force")
 
 
 def delete(side: MirrorSide, topic: str) -> None:
@@ -125,7 +130,9 @@ def test_each_missing_right_stops_its_topic_until_it_is_granted(pair: ClusterPai
         if name in ("right-grow", "right-set"):
             pair.target.create(name)
         grant(side, MIRROR_USER, operation, name, "--deny-principal")
-    pair.target.logctl("acl", "grant", "--principal", MIRROR_USER, "--operation", "alter", "--cluster", "--yes")
+    pair.target.logctl(
+        "acl", "grant", ANY_ACL, "--principal", MIRROR_USER, "--operation", "alter", "--cluster", "--yes"
+    )
     definition = define(pair, "right")
     found = follow(pair, definition)
     assert {name: stop.cause for name, stop in found.stops.items()} == dict.fromkeys(denied, StopCause.NOT_AUTHORIZED)

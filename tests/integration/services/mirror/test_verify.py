@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clients.committed import Committed
 from support.clusters.mirrors import PATIENCE_S, MirrorProcess, cluster_pair
 from support.command_runner import run_command
@@ -296,7 +297,7 @@ def test_a_deleted_state_topic_is_named_and_is_not_created_again(pair, topic_of,
     pair.source.create(name)
     pair.source.fill(name, 3)
     copy_once(pair, name)
-    pair.target.logctl("topic", "delete", topic_of(name), "--internal", "--yes")
+    pair.target.logctl("topic", "delete", topic_of(name), "--allow=service-state", "--yes")
     if is_replaced:
         pair.target.create(topic_of(name), 1, {"cleanup.policy": "compact"})
     sentence, topics = f"mirror {name} has lost its state in topic {topic_of(name)}", pair.target.topics()
@@ -315,7 +316,7 @@ def test_a_running_instance_ends_when_its_positions_are_deleted(pair, tmp_path):
     options = "--mirror", "bereft", "--topic", "bereft"
     with MirrorProcess(tmp_path, pair.source.address, pair.target.address, *options) as mirror:
         mirror.wait_for_log("Copying 1 of 1")
-        pair.target.logctl("topic", "delete", positions_topic("bereft"), "--internal", "--yes")
+        pair.target.logctl("topic", "delete", positions_topic("bereft"), "--allow=service-state", "--yes")
         assert (mirror.wait(), "has lost its state" in mirror.log) == (1, True)
     pair.target.logctl("mirror", "delete", "bereft", "--yes")
 
@@ -344,7 +345,9 @@ def test_a_topic_that_was_deleted_on_both_sides_is_forgotten(pair):
 def test_an_accepted_skip_is_named_by_status_and_verify(pair):
     pair.source.create("keyless", 1, {"cleanup.policy": "delete"})
     pair.source.produce("keyless", [NewRecord(b"a", b"1"), NewRecord(None, b"2"), NewRecord(b"c", b"3")])
-    pair.source.logctl("topic", "alter", "keyless", "--config", "cleanup.policy=compact", "--yes")
+    pair.source.logctl(
+        "topic", "alter", "keyless", "--config", "cleanup.policy=compact", "--allow=keyless-records", "--yes"
+    )
     copy_once(pair, "keyless", code=1)
     pair.target.logctl("mirror", "resume", "keyless", "--mirror", "keyless", "--yes")
     notes = pair.target.logctl("mirror", "status", "keyless", code=1).err
@@ -363,7 +366,18 @@ def test_a_missing_right_is_named_with_its_side(pair):
         side.create("denied")
         side.produce("denied", records("a1"))
     claim_copy(pair, "denied", [OffsetRun(0, 0, 1)])
-    grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--topic", "denied", "--operation", "describe", "--yes"
+    grant = (
+        "acl",
+        "grant",
+        FIRST_ACL,
+        "--principal",
+        "User:ANONYMOUS",
+        "--topic",
+        "denied",
+        "--operation",
+        "describe",
+        "--yes",
+    )
     pair.target.logctl(*grant, "--force")
     [row] = verify(pair.target, "denied", code=4)
     assert figures(row, "problem") == ("unknown", 0, "partition 0: the target cluster denies Read on topic denied")

@@ -304,7 +304,7 @@ def test_instances_apply_the_writers_level_and_share_its_status(node: Node, topi
         settles(lambda: other.client.get("/v1/logctl/status"), {"writable": True})
         writer.kill()
         assert f"{writer.url} did not report its status" in other.client.get("/v1/logctl/status")["cause"]
-        change_topic(node, "alter", topic, "--partitions", "2")
+        change_topic(node, "alter", topic, "--partitions", "2", "--allow=service-state,keys-split")
         assert_refuses_writes(node, other, "has 2 partitions", "logctl schema export")
 
 

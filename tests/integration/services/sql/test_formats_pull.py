@@ -118,7 +118,7 @@ def test_a_lookup_equals_the_scan_where_the_placement_of_keys_is_unknown(operato
 
     key = next(key for key in NAMES if partition_for(key, PARTITIONS) != partition_for(key, PARTITIONS + 1))
     fill("grown", [(key, 1)], is_result=True)
-    operator.run("topic", "alter", "grown", "--partitions", str(PARTITIONS + 1), "-y")
+    operator.run("topic", "alter", "grown", "--partitions", str(PARTITIONS + 1), "-y", "--allow=keys-split")
     operator.sql(f"INSERT INTO grown VALUES ('{key.decode()}', 2)", "-y")
     assert asked(operator, f"SELECT n FROM grown WHERE k = '{key.decode()}'")[0] == [(2,)]
 

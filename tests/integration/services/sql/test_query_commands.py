@@ -7,6 +7,7 @@ import time
 from contextlib import closing
 
 from confluent_kafka import Consumer
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 from support.waiting import wait_until
 
@@ -164,14 +165,14 @@ def test_without_the_right_to_read_definitions_topics_still_answer(operator) -> 
     operator.apply(ORDERS, TOTALS)
     operator.report("TOTALS", "failed", problem="the state is lost")
     acl = "--principal", "User:ANONYMOUS", "--topic", DEFINITIONS_TOPIC, "--operation", "describe", "-y"
-    operator.run("acl", "grant", *acl)
+    operator.run("acl", "grant", FIRST_ACL, *acl)
     try:
         assert operator.rows("SELECT _offset, customer FROM orders") == [["0", "a"]]
         assert "sql" not in operator.health()["checks"]
         operator.run("cluster", "health", "sql", code=4)
         assert DEFINITIONS_TOPIC in operator.sql(LARGE, code=8).err
     finally:
-        operator.run("acl", "revoke", *acl)
+        operator.run("acl", "revoke", LAST_ACL, *acl)
     assert "LARGE" not in operator.topics()
 
 
@@ -189,12 +190,12 @@ def test_the_documented_rights_suffice(operator) -> None:
     ]
     try:
         for acl in acls:
-            operator.run("acl", "grant", *acl)
+            operator.run("acl", "grant", FIRST_ACL, *acl)
         operator.apply(ORDERS, TOTALS)
         assert [query["lag"] for query in operator.listed()] == [0]
     finally:
         for acl in acls:
-            operator.run("acl", "revoke", *acl)
+            operator.run("acl", "revoke", LAST_ACL, *acl)
 
 
 def test_a_join_with_a_compacted_table_keeps_its_results_after_an_undo(operator, tmp_path) -> None:

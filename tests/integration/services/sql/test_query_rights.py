@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 import pytest
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator
 
 from logctl.admin.acls.access_settings import AuthorizerSettings
@@ -38,12 +39,12 @@ def operator(node, tmp_path) -> Iterator[SqlOperator]:
     grant(operator, SERVICE_PRINCIPAL, "read", "--group", "logctl-sql-any")
     operator.apply(ORDERS)
     yield operator
-    operator.run("acl", "revoke", "--principal", AUTHOR, "--principal", SERVICE_PRINCIPAL, "-y")
+    operator.run("acl", "revoke", LAST_ACL, "--principal", AUTHOR, "--principal", SERVICE_PRINCIPAL, "-y")
 
 
 def grant(operator: SqlOperator, principal: str, operations: str, *resource: str) -> str:
     flags = (f"--operation={operation}" for operation in operations.split())
-    return operator.run("acl", "grant", "--principal", principal, *flags, *resource, "-y").err
+    return operator.run("acl", "grant", FIRST_ACL, "--principal", principal, *flags, *resource, "-y").err
 
 
 def close_topics(operator: SqlOperator) -> None:
@@ -76,10 +77,10 @@ def test_the_service_has_a_right_for_as_long_as_a_query_needs_it(operator) -> No
     assert operator.query("TOTALS").id in operator.run("audit", "undo", first, "-y").err
     assert rights(operator) == {"read orders", "write TOTALS"}
 
-    operator.run("acl", "revoke", "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
+    operator.run("acl", "revoke", LAST_ACL, "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
     operator.apply(TOTALS)
     assert rights(operator) == {"read orders", "write TOTALS"}
-    operator.run("acl", "revoke", "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
+    operator.run("acl", "revoke", LAST_ACL, "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
     operator.run("query", "restart", "TOTALS", "--from", "earliest", "-y")
     operator.apply(LARGE)
     operator.sql("DROP STREAM large DELETE TOPIC", "-y")
@@ -92,7 +93,7 @@ def test_an_open_topic_gets_no_first_acl_and_a_closed_topic_keeps_its_last(opera
     grant(operator, AUTHOR, "all", "--topic", "orders")
     operator.apply(LARGE)
     assert rights(operator) == {"read orders"}
-    operator.run("acl", "revoke", "--principal", AUTHOR, "--topic", "orders", "-y")
+    operator.run("acl", "revoke", LAST_ACL, "--principal", AUTHOR, "--topic", "orders", "-y")
     assert "allow.everyone.if.no.acl.found" in operator.run("query", "terminate", "LARGE", "-y").err
     assert rights(operator) == {"read orders"}
 
@@ -144,7 +145,7 @@ def test_the_preview_has_the_commands_that_close_open_definitions_and_results(op
     assert grants == [("read", DEFINITIONS_TOPIC), ("write", "LARGE"), ("read", "LARGE")]
     assert DEFINITIONS_TOPIC in grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
     for command in closing:
-        operator.run(*command, "-y")
+        operator.run(*command, FIRST_ACL, "-y")
         grant(operator, AUTHOR, "all", "--topic", command[-1])
     assert commands() == []
 

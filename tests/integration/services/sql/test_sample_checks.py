@@ -3,6 +3,7 @@
 import time
 
 import pytest
+from support.allowances import FIRST_ACL
 
 WITH = "WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')"
 
@@ -31,7 +32,9 @@ def test_a_fitting_masked_or_forbidden_sample_gives_no_warning(operator):
     assert "sampled" not in operator.sql(f"CREATE TABLE a {fitting}").err
     masked = operator.sql(f"CREATE STREAM b (id INT KEY, pin INT) {WITH}", "--mask", "value:$.Pin", "--mask", "key")
     assert "sampled" not in masked.err
-    operator.run("acl", "grant", "--principal", "User:ANONYMOUS", "--operation", "describe", "--topic", "orders", "-y")
+    operator.run(
+        "acl", "grant", FIRST_ACL, "--principal", "User:ANONYMOUS", "--operation", "describe", "--topic", "orders", "-y"
+    )
     assert "sampled" not in operator.sql(f"CREATE STREAM c (pin INT) {WITH}", "--strict").err
 
 

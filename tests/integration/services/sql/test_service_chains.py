@@ -294,7 +294,7 @@ def test_a_key_of_a_table_stays_in_its_partition_when_the_topic_grows(topics: Sq
             topics.produce(OracleEvent(f"S{case.number}", 0, ms(0), key, {"v": 0}) for key in keys)
             read(run, count * len(keys))
             if count == 1:
-                topics.logctl("topic", "alter", table, "--partitions", "3")
+                topics.logctl("topic", "alter", table, "--partitions", "3", "--allow=keys-split")
             elif count == 2:
                 run.close()
                 shutil.rmtree(tmp_path / case.queries[0].id)
@@ -316,7 +316,7 @@ def test_a_key_of_a_table_stays_in_its_partition_after_a_restart(topics: SqlTopi
         run = case.open(0)
         read(run, len(keys))
         run.close()
-        topics.logctl("topic", "alter", table, "--partitions", "3")
+        topics.logctl("topic", "alter", table, "--partitions", "3", "--allow=keys-split")
         topics.logctl("sql", "query", "restart", case.queries[0].id, "--from", "earliest", "-y")
         with topics.cluster() as cluster:
             case.queries = read_definitions(cluster, Deadline(PATIENCE_S)).writers_of(table)

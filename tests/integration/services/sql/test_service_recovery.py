@@ -149,7 +149,9 @@ def test_large_rows_fit_a_small_record_limit_and_old_entries_are_deleted(case_of
     monkeypatch.setattr(changelog, "SPARE_BYTES", 1000)
     case, rng = case_of("STREAM {sink} AS SELECT s.id, t.v FROM {s} s JOIN {t} t ON s.id = t.id"), random.Random(1)
     case.run_until(0)
-    case.topics.logctl("topic", "alter", case.query.changelog_topic, "--config", "max.message.bytes=2000")
+    case.topics.logctl(
+        "topic", "alter", case.query.changelog_topic, "--config", "max.message.bytes=2000", "--allow=batches-refused"
+    )
     with case.run() as run:
         for count in range(1, 13):
             value = rng.randbytes(20_000).hex()
@@ -385,7 +387,7 @@ def test_a_query_without_state_needs_no_old_records_but_skips_no_unread_ones(cas
 
 def test_a_result_that_is_too_large_waits_for_a_higher_limit(case_of) -> None:
     case = case_of(COPY)
-    case.topics.logctl("topic", "alter", case.sink, "--config", "max.message.bytes=500")
+    case.topics.logctl("topic", "alter", case.sink, "--config", "max.message.bytes=500", "--allow=batches-refused")
     case.send(case.s, "a=1", "b=" + "x" * 1000, "c=3")
     problem = case.problem()
     assert not problem.is_final
@@ -398,7 +400,7 @@ def test_a_result_that_is_too_large_waits_for_a_higher_limit(case_of) -> None:
 
 def test_a_new_statement_repeats_the_step_whose_result_was_too_large(case_of) -> None:
     case = case_of(COPY)
-    case.topics.logctl("topic", "alter", case.sink, "--config", "max.message.bytes=500")
+    case.topics.logctl("topic", "alter", case.sink, "--config", "max.message.bytes=500", "--allow=batches-refused")
     case.send(case.s, "a=1", "b=" + "x" * 1000, "c=3")
     assert not case.problem().is_final
     case.topics.logctl("sql", f"CREATE OR REPLACE {COPY.format(**vars(case))} WHERE LEN(v) < 9", "-y")

@@ -6,6 +6,7 @@ import json
 from itertools import count
 
 import pytest
+from support.allowances import FIRST_ACL
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, order
 from support.clusters.registry import running_registry
 from support.clusters.sql_service import PATIENCE_S, SqlServiceProcess
@@ -114,9 +115,9 @@ def test_a_refused_replacement_changes_nothing(operator) -> None:
     ]:
         assert message in operator.sql(script(statement), "-y", code=1).err
     subject = "--principal", "User:ANONYMOUS", "--topic", "COPIED"
-    operator.run("acl", "grant", *subject, "--operation", "read", "--operation", "write", "-y")
+    operator.run("acl", "grant", FIRST_ACL, *subject, "--operation", "read", "--operation", "write", "-y")
     assert "needs Delete" in operator.sql(script(WITHOUT_TEST, COPY), "-y", code=8).err
-    operator.run("acl", "grant", *subject, "--operation", "all", "-y")
+    operator.run("acl", "grant", FIRST_ACL, *subject, "--operation", "all", "-y")
     assert vars(operator.definitions()) == before
 
 
@@ -166,7 +167,7 @@ def test_a_saved_plan_ends_no_query_for_a_login_that_cannot_finish(operator, tmp
     operator.apply(ORDERS, TOTALS)
     before, plan = operator.query("TOTALS"), tmp_path / "plan.json"
     plan.write_text(operator.sql(script(WITHOUT_TEST), "--dry-run", "-o", "json").out)
-    grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--topic", topic, "-y", "--operation"
+    grant = "acl", "grant", FIRST_ACL, "--principal", "User:ANONYMOUS", "--topic", topic, "-y", "--operation"
     operator.run(*grant, "write")
     try:
         operator.run("query", "apply", "--plan", str(plan), "-y", code=8)

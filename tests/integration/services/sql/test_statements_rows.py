@@ -55,7 +55,7 @@ def test_a_definition_is_compared_with_its_schemas_if_there_is_a_registry(operat
 
 def test_a_refused_row_is_an_error(operator) -> None:
     operator.apply(ORDERS)
-    operator.run("topic", "alter", "orders", "--config", "max.message.bytes=100", "-y")
+    operator.run("topic", "alter", "orders", "--config", "max.message.bytes=100", "-y", "--allow=batches-refused")
     said = operator.sql(f"INSERT INTO orders VALUES ('{'x' * 200}', 1)", code=1).err
     assert all(text in said for text in ("row 1: ", "MESSAGE_TOO_LARGE"))
 

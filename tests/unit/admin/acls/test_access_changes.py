@@ -57,7 +57,7 @@ def test_each_changed_decision_is_stated_exactly_once(default):
         after = {*present, *added} - {*removed}
         changes = {"access-gained": [], "access-lost": []}
         for row in rows(present, added, removed, allow_without_acl=default):
-            changes[row.kind] += row.fields["changes"]
+            changes["access-gained" if row.label == "Gains access" else "access-lost"] += row.fields["changes"]
         for is_open in (False, True) if default is None else (default,):
             indexes = [AclIndex(map(entry_of, rules), allow_without_acl=is_open) for rules in (present, after)]
             for principal, address, resource in itertools.product((*USERS, "User:eve"), ADDRESSES, RESOURCES):

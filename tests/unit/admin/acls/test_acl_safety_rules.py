@@ -23,6 +23,7 @@ from logctl.admin.acls.rules import (
     producer_rules,
     rule_of,
 )
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.common.errors import OperationFailed, UsageError
@@ -272,7 +273,9 @@ def assess(monkeypatch):
     ],
 )
 def test_the_operator_is_warned_of_losing_access(assess, kept, added, removed, settings, verb, locks_out):
-    found = assess(kept, added, removed, settings, rights=1 << code_of("operation", "alter"))[0]["own-access-lost"]
+    kind = "operator-locked-out" if locks_out and verb == "lose" else "own-access-lost"
+    found = assess(kept, added, removed, settings, rights=1 << code_of("operation", "alter"))[0][kind]
+    assert found.refuses == (kind == "operator-locked-out")
     assert found.message.startswith(f"you (User:ann) {verb} ")
     assert (found.severity.name, found.fields["locks_out"], bool(found.advice)) == ("WARNING", locks_out, locks_out)
 
@@ -293,7 +296,8 @@ def test_the_operator_is_warned_of_losing_access(assess, kept, added, removed, s
 def test_the_warning_is_dropped_only_for_an_operator_known_to_keep_access(
     assess, added, removed, settings, operator, rights, warns
 ):
-    assert ("own-access-lost" in assess("", added, removed, settings, operator, rights)[0]) == warns
+    found, _ = assess("", added, removed, settings, operator, rights)
+    assert bool(found.keys() & {"own-access-lost", "operator-locked-out"}) == warns
 
 
 @pytest.mark.parametrize(
@@ -302,14 +306,14 @@ def test_the_warning_is_dropped_only_for_an_operator_known_to_keep_access(
         ("allow * read pa*", "", "allow ann read pay", {}, ["access-kept"]),
         ("allow ann read pay*", "", "allow ann read pay", {}, ["access-kept"]),
         ("allow ann write *", "", "allow ann all pay", {}, ["access-kept"]),
-        ("allow ann read pay 10.0.0.1", "", "allow ann read pay", {}, ["access-kept"]),
+        ("allow ann read pay 10.0.0.1", "", "allow ann read pay", {}, ["acls-overlap"]),
         ("", "allow ann read pay", "allow ann all pay", {}, []),
         ("deny * all *", "allow ann read pay", "", {}, ["access-withheld"]),
         ("deny * all *", "", "deny ann read pay", {}, ["access-withheld"]),
         ("deny ann read pay", "allow ann describe pay", "", {}, []),
         ("", "deny ann read pay, allow ann write pay", "", ANN_IS_SUPER, ["super-user"]),
         ("", "allow ann read pay", "", ANN_IS_SUPER, []),
-        ("", "", "allow ann read pay", HIDDEN_DEFAULT, ["access-open"]),
+        ("", "", "allow ann read pay", HIDDEN_DEFAULT, ["access-maybe-open"]),
         ("allow bob read pa*", "", "allow ann read pay", OPEN, []),
         ("allow ann create cluster", "", "allow ann create pay", {}, ["access-kept-by-cluster"]),
         ("", "allow ann all cluster, deny ann delete pay", "", {}, ["access-kept-by-cluster"]),
@@ -322,6 +326,55 @@ def test_a_change_that_misses_its_purpose_warns_before_and_after(assess, kept, a
     assert all(found[kind].severity.name == "WARNING" for kind in kinds)
 
 
+@pytest.mark.parametrize(
+    ("kept", "added", "removed", "settings", "refusing"),
+    [
+        ("allow bob read pa*", "", "allow bob read pay", {}, {"access-kept"}),
+        ("allow bob create cluster", "", "allow bob create pay", {}, {"access-kept-by-cluster"}),
+        ("deny * all *", "allow bob read pay", "", {}, {"access-withheld"}),
+        ("", "deny ann read pay", "", ANN_IS_SUPER, {"super-user"}),
+        ("", "allow bob read pay", "", OPEN, {"others-locked-out"}),
+        ("", "", "allow bob read pay", OPEN, {"opened-to-everyone", "access-open"}),
+        # The brokers hide the setting, so there is no evidence.
+        ("", "allow bob read pay", "", HIDDEN_DEFAULT, set()),
+        ("", "", "allow bob all pay", HIDDEN_DEFAULT, set()),
+        # The command names what changes.
+        ("", "allow * all pay", "", OPEN, set()),
+        ("allow ann all cluster", "deny * all pay", "", OPEN, set()),
+        # The other ACL is an exception.
+        ("allow bob read pay", "", "allow bob read pa*", {}, set()),
+        ("allow bob read pay", "", "allow * read pay", {}, set()),
+        ("allow bob read pay", "", "allow bob all pay", {}, set()),
+        ("allow bob write pay", "", "allow bob read pay, allow bob describe pay", {}, set()),
+        ("deny bob read pay", "allow bob read pa*", "", {}, set()),
+        ("deny bob all *", "allow * read pay", "", {}, set()),
+        ("deny bob delete pay", "allow bob all pay", "", {}, set()),
+    ],
+)
+def test_only_an_evident_harm_or_a_defeated_aim_refuses(assess, kept, added, removed, settings, refusing):
+    found, _ = assess(kept, added, removed, settings)
+    assert {kind for kind, entry in found.items() if entry.refuses} == refusing
+
+
+def test_state_files_may_remove_an_acl_that_another_acl_makes_redundant(assess):
+    found, remaining = assess("allow bob read pa*", "", "allow bob read pay", {}, files=StateFiles())
+    assert (remaining, [kind for kind, entry in found.items() if entry.refuses]) == (["acls-overlap"], [])
+
+
+@pytest.mark.parametrize(
+    ("present", "permission", "kinds"),
+    [
+        ("allow bob read pa*, deny bob read pay", "any", ["denial-lifted"]),
+        ("allow bob read pa*, deny bob read pay", "deny", []),
+        ("allow bob read pay, deny bob read pay", "any", []),
+    ],
+)
+def test_a_revocation_is_refused_if_it_widens_access_by_a_denial_that_was_not_named(present, permission, kinds):
+    seen = Snapshot(states={acls.EVERY: {"rules": [rule._asdict() for rule in rules(present)]}})
+    plan = acls.Revoke(Filter(resources=(("topic", "pay"),), permission=permission)).plan(seen)
+    assert [harm.kind for harm in unallowed(plan, ())] == kinds
+
+
 def test_a_preview_names_other_authorizers_hidden_super_users_and_unknown_topics(assess):
     found, _ = assess("", "allow bob read pya", "allow bob read pay", {"doubt": "roles", "super_users": None})
     assert (found["other-authorizer"].severity.name, found["unknown-resource"].fields["names"]) == ("WARNING", ["pya"])
@@ -329,7 +382,7 @@ def test_a_preview_names_other_authorizers_hidden_super_users_and_unknown_topics
 
 
 @pytest.mark.parametrize(
-    ("added", "removed", "warned"), [("allow bob read pay", "", []), ("", "allow bob read pay", ["access-open"])]
+    ("added", "removed", "warned"), [("allow bob read pay", "", []), ("", "allow bob read pay", ["access-maybe-open"])]
 )
 def test_state_files_get_at_most_one_warning_about_a_hidden_default(assess, added, removed, warned):
     found, _ = assess("", added, removed, HIDDEN_DEFAULT, files=StateFiles())

@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 
@@ -226,7 +226,7 @@ def test_what_is_there_already_is_nothing_to_do() -> None:
 
 def test_a_deny_rule_is_disruptive() -> None:
     plan = judged(Grant((rule(permission="deny"),)), seen())
-    assert (plan.risk, plan.warnings) == (Risk.DISRUPTIVE, ())
+    assert (plan.risk, warnings_of(plan)) == (Risk.DISRUPTIVE, ())
 
 
 def test_a_revocation_names_what_was_seen_and_nothing_else() -> None:

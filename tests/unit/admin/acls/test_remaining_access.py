@@ -66,7 +66,7 @@ def carry_out(operation, rules, is_open=False):
     plan = operation.plan(Snapshot("c", states={EVERY: {"rules": [rule._asdict() for rule in sorted(rules)]}}))
     transition = requested_transition(plan, rules, AuthorizerSettings(allow_without_acl=is_open))
     after = {*rules, *planned_rules(plan, "acl.grant")}.difference(planned_rules(plan, "acl.revoke"))
-    return after, [*overruled(transition), *left_open(transition)]
+    return after, [*overruled(transition, removes=bool(plan.steps)), *left_open(transition)]
 
 
 def follow(advice, rules):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from support.fakes.assessed import assessed, judged
+from support.fakes.assessed import assessed, judged, warnings_of
 
 from logctl.admin.acls.acls import Grant
 from logctl.admin.acls.rules import Rule
@@ -57,7 +57,7 @@ def test_what_never_matched_can_be_removed():
 )
 def test_the_plan_of_a_file_warns_once_for_each_name(principal, kind, name, warnings):
     rules = tuple(Rule(principal, "*", kind, name, "literal", operation, "allow") for operation in ("read", "describe"))
-    assert len(judged(Grant(rules), Snapshot()).warnings) == warnings
+    assert len(warnings_of(judged(Grant(rules), Snapshot()))) == warnings
 
 
 @pytest.mark.parametrize(
@@ -65,4 +65,4 @@ def test_the_plan_of_a_file_warns_once_for_each_name(principal, kind, name, warn
 )
 def test_the_plan_of_a_quota_warns(name, warnings):
     quota = ChangeQuota(Subject((("user", name),)), {"request_percentage": 50.0})
-    assert len(assessed(quota.against({})).warnings) == warnings
+    assert len(warnings_of(assessed(quota.against({})))) == warnings

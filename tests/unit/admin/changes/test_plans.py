@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 
 from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
@@ -67,7 +67,7 @@ def test_what_exists_in_another_shape_is_accepted_with_a_warning_for_each_differ
     wanted = CreateTopic("a", 3, 1, {"retention.ms": "5", "cleanup.policy": "compact"}, if_not_exists=True)
     plan = judged(wanted, snapshot(topic("a", 2, {"retention.ms": "7", "cleanup.policy": "compact"})))
     assert not plan.steps
-    assert plan.warnings == (
+    assert warnings_of(plan) == (
         "topic a has partition count 2, not the requested 3",
         "topic a has retention.ms=7, not the requested retention.ms=5",
     )

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock, call
 
 import pytest
+from support.fakes.assessed import warnings_of
 from support.fakes.fixed_results import fix_results, setting
 from unit.admin.topics.test_topic_plans import snapshot, topic
 
@@ -46,7 +47,9 @@ class SimulatedDeadline(Deadline):
 def session(monkeypatch):
     monkeypatch.setattr(cleaner_settings, "Deadline", SimulatedDeadline)
     leaders = {place: SimpleNamespace(node_id=1) for place in (A0, A1, B0)}
-    return Mock(cluster=Mock(leaders=leaders, brokers=[1], offers=lambda _: False), deadline=SimulatedDeadline(60))
+    return Mock(
+        cluster=Mock(leaders=leaders, brokers=[1], offers=lambda _: False), deadline=SimulatedDeadline(60), allowed=()
+    )
 
 
 def finish(action):
@@ -93,7 +96,7 @@ def test_a_restore_leaves_running_triggers_and_other_topics_alone(monkeypatch, s
 def test_a_restore_warns_of_a_kept_value_and_can_be_undone():
     now, operation = TEMPORARY | {SEGMENT: "5"}, CloseTriggers({"a": KILLED, "b": KILLED})
     plan = operation.plan(snapshot(topic("a", 1, now)))
-    [step], [warning] = plan.steps, plan.warnings
+    [step], [warning] = plan.steps, warnings_of(plan)
     assert step.arguments["before"] == {"a": OWN | {SEGMENT: "5"}}
     assert (step.undo.arguments["each"][0]["changes"], warning.split()[0]) == (now, SEGMENT)
     with pytest.raises(AccessDenied):
@@ -154,7 +157,7 @@ def test_a_trigger_needs_both_settings_and_the_sizes(monkeypatch, lacking):
 
 def test_temporary_values_without_a_journal_entry_stay_with_a_warning():
     plan = TriggerCompaction((A0, B0), dict.fromkeys("ab", TEMPORARY), True, False, {"a": KILLED}).plan(snapshot())
-    [step], (kept, killed) = plan.steps, plan.warnings
+    [step], (kept, killed) = plan.steps, warnings_of(plan)
     assert (step.arguments["before"], step.arguments["closes_segments"]) == ({"a": OWN, "b": TEMPORARY}, False)
     assert kept.startswith("topic b already has")
     assert "compact restore" in killed

@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 from support.fakes.scripted import SILENCE, ScriptedCluster
 from support.sessions import session_of
 from unit.admin.changes.test_plans import snapshot, topic
@@ -71,9 +71,11 @@ def test_a_secret_is_neither_compared_nor_shown() -> None:
 
 def test_a_name_that_is_not_listed_is_doubted() -> None:
     plan = judged(ChangeSettings(BROKER, {"log.retention.sm": "1"}), seen(config("log.retention.ms", "5")))
-    assert plan.warnings == ("broker 1 lists no setting log.retention.sm; did you mean the setting log.retention.ms?",)
+    assert warnings_of(plan) == (
+        "broker 1 lists no setting log.retention.sm; did you mean the setting log.retention.ms?",
+    )
     assert plan.steps, "the cluster decides"
-    assert not judged(ChangeSettings(ALL_BROKERS, {"x": "1"}), seen(entity=ALL_BROKERS)).warnings
+    assert not warnings_of(judged(ChangeSettings(ALL_BROKERS, {"x": "1"}), seen(entity=ALL_BROKERS)))
 
 
 def test_a_topic_that_does_not_exist_is_refused_with_near_names() -> None:
@@ -102,7 +104,7 @@ def test_partitions_are_added_up_to_a_total() -> None:
     [change] = plan.changes
     assert (change.before, change.after) == ({"partitions": 3}, {"partitions": 5})
     assert plan.steps[0].sentence == "add 2 partitions to topic a, which has 3"
-    assert len(plan.warnings) == 1
+    assert len(warnings_of(plan)) == 1
     assert judged(AddPartitions("a", 3), snapshot(topic("a", 3))).notes == ("topic a already has 3 partitions",)
 
 
@@ -202,11 +204,11 @@ def test_a_secret_left_out_of_a_plan_s_file_is_not_sent_as_if_it_were_one() -> N
 
 def test_shorter_retention_is_warned_about_longer_is_not() -> None:
     now = seen(config("retention.ms", "1000"), entity=ORDERS)
-    assert judged(ChangeSettings(ORDERS, {"retention.ms": "10"}), now).warnings == (
+    assert warnings_of(judged(ChangeSettings(ORDERS, {"retention.ms": "10"}), now)) == (
         "a lower retention.ms permanently deletes records of topic orders beyond the new limit",
     )
-    assert not judged(ChangeSettings(ORDERS, {"retention.ms": "-1"}), now).warnings
-    assert not judged(ChangeSettings(ORDERS, {"retention.ms": "2000"}), now).warnings
+    assert not warnings_of(judged(ChangeSettings(ORDERS, {"retention.ms": "-1"}), now))
+    assert not warnings_of(judged(ChangeSettings(ORDERS, {"retention.ms": "2000"}), now))
 
 
 def test_a_logger_that_is_reset_still_reports_a_level() -> None:
@@ -336,7 +338,7 @@ COMPACTION = (
 )  # fmt: skip
 def test_settings_that_delete_records_need_confirmation(before: Any, edit: Any, warning: str | None) -> None:
     plan = judged(ChangeSettings(ORDERS, edit), of_orders(**before))
-    assert plan.warnings == (() if warning is None else (warning,))
+    assert warnings_of(plan) == (() if warning is None else (warning,))
     assert plan.risk is (Risk.SAFE if warning is None else Risk.DESTRUCTIVE)
 
 
@@ -349,7 +351,7 @@ def test_a_rate_that_stops_replication_needs_confirmation() -> None:
     name = "leader.replication.throttled.rate"
     plan = judged(ChangeSettings(BROKER, {name: "10"}), seen(config("a", "1")))
     assert plan.risk is Risk.DISRUPTIVE
-    assert plan.warnings == (
+    assert warnings_of(plan) == (
         f"{name} of 10 bytes per second practically stops replication; is a larger unit meant, as in 10MiB?",
     )
     assert judged(ChangeSettings(BROKER, {name: "10485760"}), seen(config("a", "1"))).risk is Risk.SAFE

@@ -1,7 +1,7 @@
 """The warnings of settings. Every route gets them from the same function, so one case for each warning is enough."""
 
 import pytest
-from support.fakes.assessed import assessed
+from support.fakes.assessed import assessed, warnings_of
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.topic_transition import TopicState
@@ -22,5 +22,5 @@ TIERED = {"remote.storage.enable": "true", "segment.bytes": "10"}
 def test_a_setting_has_its_warning(before, edits, warning):
     step = Step("config.change", "", {"kind": "topic", "name": "orders", "changes": edits})
     plan = assessed(Plan("", steps=(step,)), topics=[TopicState("orders", own=before)])
-    assert len(plan.warnings) == bool(warning)
-    assert all(warning in sentence for sentence in plan.warnings)
+    assert len(warnings_of(plan)) == bool(warning)
+    assert all(warning in sentence for sentence in warnings_of(plan))

@@ -39,7 +39,7 @@ def test_an_edit_of_a_temporary_value_gets_the_way_back_to_the_earlier_value(
     [
         (9, 0, 10, ["compaction-removes"]),
         (0, 0, 10, ["compaction-removes"]),
-        (0, 9, 10, ["keyless-records"]),
+        (0, 9, 10, ["keyless-records-compacted"]),
         (9, 0, 1, ["compaction-removes", "compaction-waits"]),
         (9, 0, 0, ["compaction-waits"]),
         (None, 0, 10, ["unknown"]),

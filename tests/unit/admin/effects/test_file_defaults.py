@@ -1,7 +1,7 @@
 """A change of a broker's settings file is judged like the same change by `config set`."""
 
 import pytest
-from support.fakes.assessed import SnapshotReader
+from support.fakes.assessed import SnapshotReader, warnings_of
 
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import Snapshot
@@ -34,7 +34,7 @@ def test_a_lower_limit_has_the_risk_and_the_warnings_of_config_set(edit):
     by_file = assess(installation({}, edit))
     by_command = assess(Step("config.change", "", {"kind": "broker", "name": "1", "changes": edit}, Risk.SAFE))
     assert (by_file.steps[0].risk, by_file.topics_losing_records) == (Risk.DESTRUCTIVE, {"heir"})
-    assert by_file.warnings == by_command.warnings
+    assert warnings_of(by_file) == warnings_of(by_command)
 
 
 def test_a_higher_limit_keeps_the_risk_of_the_planner():

@@ -56,8 +56,8 @@ WAIT = note("compaction-waits", "records wait")
     ("records", "keyless", "holds_all", "is_trigger", "expected"),
     [
         (5, 0, None, True, {"compaction-removes": Severity.NOTE}),
-        (5, 1, None, True, {"keyless-records": Severity.WARNING, "compaction-removes": Severity.NOTE}),
-        (0, 1, None, True, {"keyless-records": Severity.WARNING}),
+        (5, 1, None, True, {"keyless-records-compacted": Severity.WARNING, "compaction-removes": Severity.NOTE}),
+        (0, 1, None, False, {"keyless-records": Severity.WARNING}),
         (5, 0, WAIT, True, {"compaction-waits": Severity.WARNING}),
         (5, 0, WAIT, False, {"compaction-waits": Severity.NOTE}),
     ],

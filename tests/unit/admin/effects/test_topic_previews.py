@@ -54,9 +54,11 @@ def test_a_retention_estimate_covers_the_whole_log_or_is_unknown(monkeypatch, na
     monkeypatch.setattr(retention, "together", lambda _, *reads: [read() for read in reads])
     if remote_bytes == "denied":
         monkeypatch.setattr(retention, "_logs", Mock(side_effect=AccessDenied("denied")))
-    [row] = retention.retention_consequences(changed(name, a=("-1", limit)), Mock(cluster=Mock(leaders=[A0, A1])))
-    assert (row.fields.get("records"), bool(row.replaces)) == (records, bool(records))
-    assert (row.severity.name == "WARNING") == bool(records)
+    plan = changed(name, a=("-1", limit))
+    [row] = retention.retention_consequences(plan, Mock(cluster=Mock(leaders=[A0, A1])))
+    is_known = records is not None
+    assert (row.fields.get("records"), row.supersedes(*plan.consequences)) == (records, is_known)
+    assert (row.severity.name == "WARNING") == is_known  # such low limits also delete new records soon
 
 
 @pytest.mark.parametrize("switch", ["false", None])
@@ -80,7 +82,7 @@ def test_any_use_of_a_deleted_topic_is_a_warning(monkeypatch, use):
         monkeypatch,
         deletions,
         GroupPositions=Mock(of_topic=lambda _: {}, readers=lambda _: readers, unread_in=lambda *_: unread),
-        application_topics={"a": Mock()} if use == "owned" else {},
+        application_topics={"a": Mock(members=0)} if use == "owned" else {},
         _sizes={"a": (1, "holds 1 B")},
         _held={"a": {A0: (0, 1)}},
         recent_writes={"a": Mock(last_ms=0, _asdict=dict)} if use == "written" else {},
@@ -102,7 +104,9 @@ def test_any_use_of_a_deleted_topic_is_a_warning(monkeypatch, use):
 def test_lost_records_of_a_service_are_a_warning(monkeypatch, plan, warnings):
     held = Mock(content=Mock(_asdict=lambda: {"loss": "its state is lost"}))
     monkeypatch.setattr(service_topics, "service_topics", lambda _, names, __: dict.fromkeys(names, held))
-    assert len([*service_topics.service_topic_consequences(plan, Mock())]) == warnings
+    for held.is_certain, kind in ((True, "service-state"), (False, "service-topic")):
+        found = service_topics.service_topic_consequences(plan, Mock())
+        assert [(entry.kind, entry.refuses) for entry in found] == [(kind, held.is_certain)] * warnings
 
 
 @pytest.mark.parametrize(
@@ -117,6 +121,7 @@ def test_lost_records_of_a_service_are_a_warning(monkeypatch, plan, warnings):
     ],
 )
 def test_harm_to_a_streams_application_is_a_warning(monkeypatch, plan, role, warnings):
-    owner = Mock(role=role)
+    owner = Mock(role=role, application="app")
     monkeypatch.setattr(service_topics, "application_topics", lambda _, names, __: dict.fromkeys(names, owner))
-    assert len([*service_topics.application_topic_consequences(plan, Mock())]) == warnings
+    found = service_topics.application_topic_consequences(plan, Mock())
+    assert [(entry.kind, entry.refuses) for entry in found] == [("application-state", True)] * warnings

@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
@@ -54,7 +54,7 @@ def test_where_the_preferred_replica_leads_there_is_nothing_to_do() -> None:
 
 def test_of_the_whole_cluster_those_without_a_candidate_are_left_with_a_warning() -> None:
     plan = judged(Elect(ElectionType.PREFERRED), snapshot(LED_BY_OTHER, PREFERRED_OUT_OF_SYNC))
-    assert plan.warnings == ("partition a:2: the preferred leader, broker 3, is not in sync",)
+    assert warnings_of(plan) == ("partition a:2: the preferred leader, broker 3, is not in sync",)
     assert plan.steps[0].arguments["partitions"] == [["a", 1]]
 
 
@@ -76,7 +76,7 @@ def test_an_unclean_election_warns_of_lost_records() -> None:
         plan.steps[0].sentence
         == "make a live replica the leader of partition a:3, losing the records that the new leader lacks"
     )
-    assert "can be lost permanently" in plan.warnings[0]
+    assert "can be lost permanently" in warnings_of(plan)[0]
     assert (plan.changes[0].before, plan.changes[0].after) == ({"has_leader": False}, {"has_leader": True})
 
 

@@ -3,7 +3,7 @@
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.assessed import assessed, judged
+from support.fakes.assessed import assessed, judged, warnings_of
 from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.operation import Risk, StateFiles
@@ -45,7 +45,7 @@ def test_a_change_and_its_undo_have_exactly_the_named_limits(operation, before, 
     [step] = plan.steps
     assert step.arguments == {"entity": ANN.entity(), "limits": wanted}
     assert step.undo.arguments == {"entity": ANN.entity(), "limits": {key: before.get(key) for key in wanted}}
-    assert (step.risk, step.undo.risk, bool(plan.warnings)) == (risk, undo_risk, risk is DISRUPTIVE)
+    assert (step.risk, step.undo.risk, bool(warnings_of(plan))) == (risk, undo_risk, risk is DISRUPTIVE)
     assert plan.wants.resources == (ANN.resource,)
 
 
@@ -80,8 +80,8 @@ def test_an_empty_name_does_not_widen_the_quota():
 @pytest.mark.parametrize("name", ["User:ann", "ann*", "<default>", "ann,bob", "ann "])
 def test_a_misleading_name_is_a_warning_unless_limits_are_only_removed(name):
     subject = Subject((("user", name),))
-    assert assessed(ChangeQuota(subject, {READ: None, WRITE: 2048}).against({READ: 5})).warnings
-    assert not assessed(ChangeQuota(subject, {READ: None}).against({READ: 5})).warnings
+    assert warnings_of(assessed(ChangeQuota(subject, {READ: None, WRITE: 2048}).against({READ: 5})))
+    assert not warnings_of(assessed(ChangeQuota(subject, {READ: None}).against({READ: 5})))
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 
 from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
@@ -147,7 +147,7 @@ def test_taking_the_last_limit_away_is_seen_as_done() -> None:
 def test_a_rate_of_a_few_bytes_is_doubted_and_needs_a_confirmation() -> None:
     plan = judged(ChangeQuota(ALICE, {"producer_byte_rate": 10.0}), seen(ALICE))
     assert plan.risk is Risk.DISRUPTIVE
-    [warning] = plan.warnings
+    [warning] = warnings_of(plan)
     assert "is a larger unit meant" in warning
     assert judged(ChangeQuota(ALICE, {"request_percentage": 10.0}), seen(ALICE)).risk is Risk.SAFE
 

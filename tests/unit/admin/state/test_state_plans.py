@@ -318,7 +318,7 @@ def test_shorter_retention_and_more_partitions_need_confirmation() -> None:
     shorter = state("owner: a\ntopics: [{name: a-1, configs: {retention.ms: 1h}}]\n")
     plan = judged(shorter, seen(topic("a-1", configs={"retention.ms": "7200000"})))
     assert plan.risk is Risk.DESTRUCTIVE
-    assert plan.warnings == ("a lower retention.ms permanently deletes records of topic a-1 beyond the new limit",)
+    assert [(entry.kind, entry.fields["topic"]) for entry in plan.consequences] == [("records-deleted", "a-1")]
     more = state("owner: a\ntopics: [{name: a-1, partitions: 3}]\n")
     assert judged(more, seen(topic("a-1", 2))).risk is Risk.DISRUPTIVE
 

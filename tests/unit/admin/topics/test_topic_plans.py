@@ -6,9 +6,10 @@ import re
 from typing import Any
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, kinds_of, warnings_of
 from support.fakes.fixed_results import offline_session
 
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.contexts.target import ClusterTarget
@@ -18,7 +19,7 @@ from logctl.admin.topics.clone import CloneTopic
 from logctl.admin.topics.growth import AddPartitions
 from logctl.admin.topics.topics import TopicSelection, selection_of
 from logctl.client.admin.configs import Config, Entity
-from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 
 def topic(name: str, partitions: int = 1, configs: dict[str, str] | None = None, replicas: int = 1) -> Topic:
@@ -125,7 +126,7 @@ def test_throttles_of_a_move_are_not_taken_over() -> None:
     assert plan.changes[0].after == {"partitions": 1, "replication_factor": 1, "configs": {"retention.ms": "7"}}
     assert any(
         "leader.replication.throttled.replicas of topic a: this setting is a temporary reassignment throttle" in warning
-        for warning in plan.warnings
+        for warning in warnings_of(plan)
     )
 
 
@@ -166,7 +167,7 @@ def test_a_pattern_without_a_match_is_refused_unless_if_exists(given: dict[str, 
     [pattern] = given.get("patterns", (given.get("regex"),))
     with pytest.raises(OperationFailed, match=rf"no topic matches {re.escape(pattern)}$"):
         judged(DeleteTopics((), **given), THERE)
-    assert judged(DeleteTopics((), if_exists=True, **given), THERE).warnings == (f"no topic matches {pattern}",)
+    assert warnings_of(judged(DeleteTopics((), if_exists=True, **given), THERE)) == (f"no topic matches {pattern}",)
 
 
 @pytest.mark.parametrize(
@@ -188,10 +189,10 @@ def test_the_clusters_own_topics_are_left_by_patterns_and_refused_by_name() -> N
     plan = judged(DeleteTopics((), patterns=("*",)), THERE)
     assert [str(change.resource) for change in plan.changes] == ["topic a1", "topic a2", "topic b"]
     assert plan.notes == ("topic __own is an internal topic and is skipped",)
-    with pytest.raises(Declined, match="topic __own is an internal topic") as caught:
-        judged(DeleteTopics(("a1", "__own")), THERE)
-    assert "--internal" in caught.value.hint
-    assert judged(DeleteTopics(("__own",), internal=True), THERE).warnings == ("topic __own is an internal topic",)
+    [harm] = unallowed(judged(DeleteTopics(("a1", "__own")), THERE), ())
+    assert (harm.kind, harm.fields) == ("internal-topic", {"topic": "__own"})
+    allowed = judged(DeleteTopics(("__own",), internal=True), THERE)
+    assert (kinds_of(allowed), unallowed(allowed, ())) == (["internal-topic"], ())
 
 
 def test_nothing_named_is_refused() -> None:

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 from support.fakes.fixed_results import fix_results, setting
 from unit.admin.topics.test_topic_plans import snapshot, topic
 from unit.admin.topics.test_trim_plans import snapshot as logs
@@ -80,7 +80,7 @@ def test_an_unset_retention_falls_to_the_nearest_layer_in_its_unit(own, risk):
 def test_a_change_of_several_topics_has_the_highest_risk(first, second):
     seen = snapshot(settings={A: [setting(MS, "1")], B: [setting(MS, "9")]})
     plan = judged(ChangeSettings(first, {MS: "5"}, (second,)), seen)
-    [step], [warning] = plan.steps, plan.warnings
+    [step], [warning] = plan.steps, warnings_of(plan)
     assert (step.risk, step.undo.risk, step.about) == (DESTRUCTIVE, DESTRUCTIVE, (first, second))
     assert "topic b" in warning
 
@@ -110,12 +110,12 @@ def test_a_size_limit_deletes_a_single_segment_whole(size, deleted, awaiting):
 )
 def test_a_new_topic_with_a_suspect_limit_has_a_warning(configs, warnings):
     both = CombinedOperation("create", (CreateTopic("a"), CreateTopic("b", configs=configs)))
-    assert len(judged(both, snapshot()).warnings) == warnings
+    assert len(warnings_of(judged(both, snapshot()))) == warnings
 
 
 def test_an_accepted_existing_topic_has_a_warning_for_each_difference():
     plan = judged(CreateTopic("a", 2, 3, {MS: "1", BYTES: "2"}, if_not_exists=True), snapshot(topic("a", 1, {MS: "1"})))
-    assert (plan.steps, len(plan.warnings)) == ((), 3)
+    assert (plan.steps, len(warnings_of(plan))) == ((), 3)
 
 
 @pytest.mark.parametrize(
@@ -166,7 +166,7 @@ def test_an_alteration_keeps_all_warnings_and_starts_groups_in_new_partitions_on
     seen = snapshot(topic("a", 2)._replace(leaving={1: (2,)}), settings={A: [setting(MS, "9")]})
     plan = judged(AlterTopic("a", 3, ((1,),), {MS: "1"}, given), seen)
     assert plan.steps[0].arguments == {"name": "a", "total": 3, "assignment": [[1]], "first": 2, "start_groups": groups}
-    assert ([step.risk for step in plan.steps], len(plan.warnings)) == ([DISRUPTIVE, DESTRUCTIVE], 2)
+    assert ([step.risk for step in plan.steps], len(warnings_of(plan))) == ([DISRUPTIVE, DESTRUCTIVE], 2)
 
 
 @pytest.mark.parametrize("operation", [DeleteTopics(("a",)), DeleteTopics((), regex="a|__a")])
@@ -232,7 +232,7 @@ def test_a_trim_changes_only_the_policies_that_it_needs_or_has_left_open():
 
 def test_emptying_many_partitions_keeps_the_warning():
     plan = judged(Trim({("a", n): 9 for n in range(6)}), logs(**{f"a_{n}": (5, 9, 1) for n in range(6)}))
-    assert plan.warnings == ("every record of 6 partitions will be deleted",)
+    assert warnings_of(plan) == ("every record of 6 partitions will be deleted",)
 
 
 def test_no_offset_is_taken_for_the_end_of_the_log():

@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
@@ -46,7 +46,7 @@ def test_each_topic_is_a_step_of_its_own() -> None:
         "delete 5 records of topic a: partition 0 before offset 5",
         "delete 5 records of topic b: partition 0 before offset 5",
     ]
-    assert plan.warnings == ("every record of partition a:0 will be deleted",)
+    assert warnings_of(plan) == ("every record of partition a:0 will be deleted",)
     assert plan.title == "delete records from 2 topics"
 
 

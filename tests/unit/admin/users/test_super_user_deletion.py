@@ -1,6 +1,7 @@
 """The deletion of a user whom the brokers list in super.users."""
 
 import pytest
+from support.fakes.assessed import warnings_of
 
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.users.users import EVERY, LOGIN_SETTINGS, DeleteUser
@@ -14,4 +15,4 @@ def test_the_deletion_of_a_super_user_has_a_warning(name, warns):
     }
     deletion = DeleteUser(name)
     plan = deletion.plan(Snapshot(states={resource: states[resource] for resource in deletion.wants().resources}))
-    assert (len(plan.steps), len(plan.warnings)) == (1, warns)
+    assert (len(plan.steps), len(warnings_of(plan))) == (1, warns)

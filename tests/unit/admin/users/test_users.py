@@ -10,7 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from support.fakes.assessed import judged
+from support.fakes.assessed import judged, warnings_of
 from support.sessions import session_of
 
 from logctl.admin.changes.operation import Risk
@@ -73,7 +73,7 @@ def test_what_exists_is_not_created_again_and_what_does_not_is_not_altered() -> 
 def test_a_password_change_is_disruptive_and_has_no_undo() -> None:
     plan = judged(AlterUser("alice", HIDDEN), seen(alice=["SCRAM-SHA-256"]))
     assert (plan.risk, plan.steps[0].undo) == (Risk.DISRUPTIVE, None)
-    assert plan.warnings
+    assert warnings_of(plan)
 
 
 def test_a_password_for_another_mechanism_is_safe() -> None:

@@ -6,6 +6,7 @@ from secrets import token_hex
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, TopicPartition, admin
+from support.allowances import ANY_ACL
 from support.untidy.access import DENIED, acls_of, can_log_in, can_write, producer_of, write_error
 from support.untidy.approvals import at_approval
 from support.untidy.cluster import TIMEOUT_S
@@ -184,7 +185,9 @@ def test_settings_that_defeat_deny_acls_stop_a_lock_out(new_untidy, engine, sett
     if setting.startswith("super.users"):
         with producer_of(cluster, "leaked") as producer:
             assert write_error(producer, "open") is None
-            cluster.run("acl", "grant", "--deny-principal", "User:leaked", "--operation", "all", "--topic", "*", "-y")
+            cluster.run(
+                "acl", "grant", ANY_ACL, "--deny-principal", "User:leaked", "--operation", "all", "--topic", "*", "-y"
+            )
             cluster.run("user", "delete", "leaked", "-y")
             assert (can_log_in(cluster, "leaked"), write_error(producer, "open")) == (False, None)
 

@@ -1,0 +1,11 @@
+"""The options with which a test's set-up makes a change that an operator would have to allow."""
+
+FIRST_ACL = "--allow=others-locked-out"
+LAST_ACL = "--allow=opened-to-everyone,access-open,access-kept-by-cluster"
+"""These two are for clusters with allow.everyone.if.no.acl.found=true."""
+NO_LOGINS = "--allow=quota-without-logins"
+ANY_ACL = (
+    "--allow=others-locked-out,opened-to-everyone,denial-lifted,operator-locked-out,topics-stranded,"
+    "access-kept,access-kept-by-cluster,access-open,access-withheld,super-user"
+)
+"""For random ACLs."""
