@@ -33,6 +33,7 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.timeline.listing import GROUP_HISTORY
+from logctl.common.advice import Command
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.common.unused_options import warn_of_unused
@@ -401,7 +402,7 @@ def peek_(
 
     names = [*dict.fromkeys([group, *named] if group else named)]
     if not names:
-        raise UsageError("no group was named", "run `logctl group list` to list the groups")
+        raise UsageError("no group was named", f"run {Command('group list')} to list the groups")
     if len(names) > 1:
         raise UsageError(f"group peek takes one group, but {len(names)} were named")
     scope = tuple(parse_places(partition_words(session, topic)).items())
@@ -411,8 +412,8 @@ def peek_(
         return view._replace(empty=f"group {names[0]} has no unread records after its committed offsets")
     places = join_names(f"{entry.topic}:{entry.partition}" for entry in unstarted)
     session.front_end.warn(
-        f"group {names[0]} has no offset in {places}; the records there may be unread, and are not shown: "
-        "read them with `logctl record consume TOPIC --partition NUMBER --from beginning`"
+        f"group {names[0]} has no offset in {places}; the records there may be unread, and are not shown: read them "
+        f"with {Command('record consume TOPIC --partition NUMBER --from beginning')}"
     )
     return view._replace(empty=f"group {names[0]} has no record to show in the other partitions")
 

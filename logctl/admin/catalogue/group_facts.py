@@ -11,6 +11,7 @@ from logctl.admin.groups.listing import (
 )
 from logctl.admin.lag.alerts import lag_with_blocked
 from logctl.admin.lag.listing import LaggingGroup
+from logctl.common.advice import Command
 
 
 class GroupFacts(TypedDict):
@@ -58,7 +59,7 @@ def _unknown_sums(lags: list[GroupLagFacts]) -> str:
         return ""
     return (
         f"in `lags`, `records` is null for groups with a partition whose lag is unknown: {join_names(groups)}; "
-        "`logctl group lag` gives the reason, and `records_at_least` sums the other partitions"
+        f"{Command('group lag')} gives the reason, and `records_at_least` sums the other partitions"
     )
 
 

@@ -113,7 +113,7 @@ def describe(
             also=("--transactional-id",),
             also_adds=True,
             missing="no transactional id was named",
-            missing_hint="run `logctl txn list` to list the transactional ids",
+            missing_hint="`txn list` lists the transactional ids",
         ),
     ],
 ) -> View:

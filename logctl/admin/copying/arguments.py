@@ -10,7 +10,6 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.groups import COPY_GROUP_PREFIX
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.common.errors import UsageError
@@ -162,7 +161,7 @@ def unreadable_advice(session: Session, given: dict[str, Any]) -> str:
 
 def copy_command(session: Session, given: dict[str, Any], **changed: Any) -> str:
     """Return the whole command for a hint, with the flags of the session's cluster."""
-    return command_for(session.target, find("record", "copy").command_line(given | changed))
+    return find("record", "copy").advised(given | changed, session.target).line
 
 
 def offsets_text(spans: Iterable[Sequence[int]]) -> str:

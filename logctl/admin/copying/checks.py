@@ -22,6 +22,7 @@ from logctl.client.connection.link import NotOffered
 from logctl.client.coordinators import Coordinators
 from logctl.client.producing.transaction_requests import protocol_of
 from logctl.client.service_topics import recognise_topics
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined, StalePlan
 
 ABSENT_ORIGIN: Final = "the origin does not exist"
@@ -71,7 +72,8 @@ def require_right(session: Session, operation: str, topics: Collection[str], alt
     if not (operation == "write" and session.cluster.is_read_only) and (
         lacking := _lacking(session, operation, topics)
     ):
-        hint = ", ".join(filter(None, ("ask an administrator to grant the right with `logctl acl grant`", alternative)))
+        grant = Command("acl grant", on=session.target)
+        hint = ", ".join(filter(None, (f"ask an administrator to grant the right with {grant}", alternative)))
         raise AccessDenied(f"the copy needs {operation.title()} on {with_noun('topic', lacking)}", hint)
 
 
@@ -128,7 +130,7 @@ def check_other_guard(source: Session, group: str) -> None:
 def check_topics(session: Session, source: Session, copy: RecordCopy) -> dict[str, str]:
     """Return the ids of the existing targets. Raises StalePlan unless the topics are those of the plan and of its
     earlier runs."""
-    name, hint = copy["source"], "run `logctl record copy` to plan a new copy"
+    name, hint = copy["source"], f"run {Command('record copy')} to plan a new copy"
     topic = existing_topics(source, [name]).get(name)
     if source.cluster.cluster_id != copy["source_cluster_id"]:
         raise StalePlan(f"the source is no longer cluster {copy['source_cluster_id']}, as it was in the plan", hint)

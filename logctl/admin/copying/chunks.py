@@ -35,6 +35,7 @@ from logctl.client.producing.batches_rewriter import (
     rewritten_rows,
 )
 from logctl.client.producing.partitioner import DEFAULT_PARTITIONER, key_hashes
+from logctl.common.advice import AdvisedCluster, Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.compression import DEFAULT_LIMIT_BYTES
 from logctl.wire.errors import WireError
@@ -99,6 +100,9 @@ class _Routes(NamedTuple):
 class ChunkMaker:
     """`limits`: the largest batch of each target whose settings are known. `copied`: the records to leave out."""
 
+    source: AdvisedCluster | None = None
+    """The source's cluster, for advised commands."""
+
     def __init__(
         self,
         copy: RecordCopy,
@@ -126,7 +130,8 @@ class ChunkMaker:
                 yield from self._selected(portion, unpacked)
         except WireError as error:
             where = f"{partition_text(portion.partition)}, offsets {portion.since} to {portion.until - 1}"
-            hint = f"find the damage with `logctl record verify {portion.partition[0]}`"
+            verify = Command(t"record verify {portion.partition[0]}", on=self.source)
+            hint = f"find the damage with {verify}"
             raise UnreadableBatch(f"{where}: a batch cannot be read: {error}", hint) from error
         yield CopyChunk(portion.partition[1], portion.until)
 

@@ -36,6 +36,7 @@ from logctl.client.admin.configs import broker_settings
 from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import Record
@@ -326,8 +327,9 @@ def _foreign_schemas(session: Session, source: Session, schemas: set[int | UUID]
     if suspects:
         message = f"the records have schema {with_noun('id', suspects)} of the source's registry, {fault}"
         advice = (
-            "consumers must use the source's registry, or get its schemas by `logctl schema export` and `import`; if "
-            "the ids are taken, export with `record consume --decode`, and load with `record produce --json --encode`"
+            "consumers must use the source's registry, or get its schemas by "
+            f"{Command('schema export', on=source.target)} and {Command('schema import', on=session.target)}; if the "
+            "ids are taken, export with `record consume --decode`, and load with `record produce --json --encode`"
         )
         yield warning("foreign-schema-ids", message, advice, ids=list(map(str, suspects)))
 

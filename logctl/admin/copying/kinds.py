@@ -19,6 +19,7 @@ from logctl.admin.copying.consequences import reader_consequences, record_conseq
 from logctl.admin.copying.progress import remaining_copy
 from logctl.admin.copying.source import source_session
 from logctl.client.admin.configs import Entity
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed
 
 _LEFT: Final = "offsets that earlier runs have left: "
@@ -71,7 +72,8 @@ def _with_progress(plan: Plan, copy: RecordCopy) -> Plan:
 
 def _refuse_undo(changes: Sequence[Change], snapshot: Snapshot, target: ClusterTarget) -> None:
     hint = (
-        "move the target's groups past the copies with `logctl group reset`, or delete a target that the copy created"
+        f"move the target's groups past the copies with {Command('group reset')}, or delete a target that the copy "
+        "created"
     )
     raise OperationFailed("a copy of records cannot be undone, not even an unfinished copy", hint)
 

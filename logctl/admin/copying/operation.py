@@ -14,7 +14,6 @@ from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, S
 from logctl.admin.changes.snapshot import BY_STEP, Snapshot, SnapshotRequest, Topic
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying import checks
 from logctl.admin.copying.arguments import (
     COPY_ACTION,
@@ -54,6 +53,7 @@ from logctl.client.consuming.consumer import ConsumeOptions, partition_counts
 from logctl.client.deadline import now_ms
 from logctl.client.names import check_name, or_near
 from logctl.client.positions import PositionKind, empty_range_warning, parse_position, parse_spans, ranges
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined, NotFound, OperationFailed, StalePlan, UsageError
 
 _ON_REQUEST: Final = "--allow-repeats turns transactions off"
@@ -247,10 +247,10 @@ class CopyRecords(NamedTuple):
         creation, new_settings = self._creation(session, source, topic) if self.target else (Plan(""), {})
         selection = CopySelection(source, self.source, self._range()._replace(timeout_s=source.timeout_s), self.group)
         if self.start and selection.has_group_offsets:
-            reset = command_for(source.target, f"logctl group reset {self.group} --topic {self.source} --to-earliest")
+            reset = Command(t"group reset {self.group} --topic {self.source} --to-earliest", on=source.target)
             warnings.append(
                 f"group {self.group} continues at its committed offsets, and --from applies only to partitions without "
-                f"such an offset; to copy all records again, first run `{reset}`"
+                f"such an offset; to copy all records again, first run {reset}"
             )
         planned_ms = now_ms()
         spans = selection.spans if self.target else selection.nearby_spans

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.arguments import copy_command, offsets_text, with_offsets
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.superseded import DeadLetter
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 
 
 def passed_warnings(
@@ -28,8 +28,8 @@ def passed_warnings(
             f"do not copy them; to copy them, run `{command}`"
         )
     if unrouted := selection.unrouted.total():
-        line = f"logctl record consume {selection.topic} --offsets {offsets_text(selection.spans)} -o json"
-        advice = f"to read the range with these records, run `{command_for(source.target, line)}`"
+        line = t"record consume {selection.topic} --offsets {offsets_text(selection.spans)} -o json"
+        advice = f"to read the range with these records, run {Command(line, on=source.target)}"
         commands = [
             f"`{copy_command(session, same_range, headers=[*given.get('headers', ()), header])}`"
             for header in selection.missing_origins

@@ -216,6 +216,7 @@ class _CopyRun:
         earlier = [*copy.get("leaves_out", ()), *self._intervening]
         copied = CopiedRecords(source, copy["source"], named_target(copy), earlier) if earlier else None
         maker = ChunkMaker(copy, self._selection, limits, writer.pace, copied)
+        maker.source = source.target
         reader = committed_reader(
             source, copy["source"], [(number, self._committed[number], end) for number, end in ends.items()]
         )

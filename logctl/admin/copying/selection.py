@@ -7,7 +7,6 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.checks import ABSENT_ORIGIN
 from logctl.admin.copying.original_writers import original_writers
 from logctl.admin.copying.origins import NO_HEADER, MissingParts, origin_of
@@ -19,6 +18,7 @@ from logctl.client.consuming.batch_reader import BatchReader
 from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.consuming.span_reader import deleted_text
 from logctl.client.positions import PositionKind, TopicPartition, ranges, time_stop_remark
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 if TYPE_CHECKING:
@@ -83,8 +83,8 @@ class CopySelection:
             self.warnings.append(f"an open transaction ends the copy of {where}; later records are not copied")
         if options.spans and not self.spans:
             message = "; ".join([f"topic {topic} has no committed record at these offsets", *self.warnings])
-            command = command_for(source.target, f"logctl record offsets {topic}")
-            raise OperationFailed(message, f"list the offsets with `{command}`")
+            command = Command(t"record offsets {topic}", on=source.target)
+            raise OperationFailed(message, f"list the offsets with {command}")
 
     def _offsets_of(self, group: str) -> dict[TopicPartition, int]:
         failures: dict[str, LogctlError] = {}
@@ -220,8 +220,8 @@ class CopySelection:
         """Return what to do if no dead letter can go back. `session` is that of the origins' cluster."""
         hint = "name a target instead of --to-origin"
         if self._absent:
-            command = command_for(session.target, f"logctl topic create {self._absent[0]}")
-            hint = f"create each missing origin first, as with `{command}`, or {hint}"
+            command = Command(t"topic create {self._absent[0]}", on=session.target)
+            hint = f"create each missing origin first, as with {command}, or {hint}"
         if NO_HEADER in self.unrouted:
             hint += "; Connect needs errors.deadletterqueue.context.headers.enable=true"
         return hint

@@ -18,6 +18,7 @@ from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_optio
 from logctl.client.positions import TopicPartition
 from logctl.client.producing.partitioner import key_hashes
 from logctl.client.routing import Cluster
+from logctl.common.advice import advising
 from logctl.common.errors import Cancelled
 from logctl.wire.records import Record
 
@@ -83,8 +84,9 @@ def record_selection(source: Session, topic: str, given: CopyFilters, now_ms: in
     from logctl.admin.records.selection import RecordSelection
 
     choice = DecodingChoice(**given["decoding"]) if "decoding" in given else DecodingChoice()
-    reading = RecordReading(source.target, source.connection_settings, choice).connect(source, [topic])
-    selection = RecordSelection(reading, plain_filters(given), given["search"], now_ms=now_ms)
+    with advising(source.target):
+        reading = RecordReading(source.target, source.connection_settings, choice).connect(source, [topic])
+        selection = RecordSelection(reading, plain_filters(given), given["search"], now_ms=now_ms)
     return selection if selection.keep else None
 
 

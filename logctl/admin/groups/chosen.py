@@ -9,6 +9,7 @@ from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
 from logctl.admin.groups.self_assigned import still_committing
 from logctl.admin.listings.wording import join_names
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_listed, require_matches
 
@@ -44,7 +45,7 @@ class ChosenGroups(NamedTuple):
         matched = existing if self.every else matching(existing, self.patterns)
         if not (self.names or matched or (if_exists and self.patterns)):
             require_matches(self.patterns, existing, "group")
-            raise OperationFailed("there are no groups", "run `logctl group list` to list the groups")
+            raise OperationFailed("there are no groups", f"run {Command('group list')} to list the groups")
         report_listed(self.patterns, existing, "group", session.cluster.warn_operator)
         return tuple(dict.fromkeys([*self.names, *matched]))
 

@@ -27,6 +27,7 @@ from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.common.advice import Command
 
 _GROUPS_SHOWN: Final = 20
 
@@ -175,7 +176,7 @@ def _before_log_start(group: str, offsets: Mapping[TopicPartition, int], logs: _
             f"the new offsets of group {group} lie before the log start in {join_names(places)}, so a consumer with "
             "auto.offset.reset=latest skips all records there"
         )
-        advice = "to read the remaining records, reset those partitions with `logctl group reset --to-earliest`"
+        advice = f"to read the remaining records, reset those partitions with {Command('group reset --to-earliest')}"
         yield warning("offsets-expired", message, advice, group=group, partitions=places)
 
 

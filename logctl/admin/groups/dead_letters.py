@@ -11,6 +11,7 @@ from logctl.client.admin.configs import Entity, describe_each, group_values, top
 from logctl.client.capabilities import versions_request
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 FEATURE: Final = "share.version"
@@ -47,7 +48,7 @@ class DeadLetterTopic(NamedTuple):
             detail, hint = "is read by the group itself", f"set the group's {TOPIC_SETTING} to another topic"
         elif self.fault == "feature-off":
             detail = f"is not used, because the feature {FEATURE} is below {FEATURE_LEVEL}"
-            hint = f"run `logctl cluster feature-upgrade {FEATURE}={FEATURE_LEVEL}`"
+            hint = f"run {Command(t'cluster feature-upgrade {FEATURE}={FEATURE_LEVEL}')}"
         else:
             detail = f"lacks the prefix '{self.prefix}'"
             hint = f"set the group's {TOPIC_SETTING} to a name that begins with the brokers' {PREFIX_SETTING}"

@@ -44,6 +44,7 @@ from logctl.client.names import refuse_partitions
 from logctl.client.positions import TopicPartition
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
@@ -175,8 +176,10 @@ def _present_lag(
     if found.failures:
         raise next(iter(found.failures.values()))
     if lag is None:
-        raise NotFound(f"group {group} does not exist", "name one group, not a pattern; `logctl group list` lists them")
+        hint = f"name one group, not a pattern; {Command('group list')} lists them"
+        raise NotFound(f"group {group} does not exist", hint)
     raise NotFound(
         f"group {group} has neither an offset nor an assignment in {join_names(unread) if unread else 'any topic'}",
-        "run `logctl group lag GROUP` to see a group's topics, or `logctl topic history TOPIC` for the writes alone",
+        f"run {Command('group lag GROUP')} to see a group's topics, or {Command('topic history TOPIC')} for the "
+        "writes alone",
     )

@@ -20,6 +20,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import near_names
 from logctl.client.reading import together
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, NotFound, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 from logctl.wire import errors
@@ -215,7 +216,7 @@ def unknown_group(name: str, existing: Mapping[str, GroupOverview] | Iterable[st
     if listed is not None:
         return OperationFailed(f"group {name} is of type {listed.kind}, which logctl cannot describe on this cluster")
     near = near_names(name, existing)
-    hint = f"did you mean the group {' or '.join(near)}?" if near else "run `logctl group list` to list the groups"
+    hint = f"did you mean the group {' or '.join(near)}?" if near else f"run {Command('group list')} to list the groups"
     error = UnknownGroup(f"group {name} does not exist", hint)
     error.group = name
     return error

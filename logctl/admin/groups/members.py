@@ -21,6 +21,7 @@ from logctl.client.admin.groups import describe, remove_member
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 
 WAIT_AT_MOST_S: Final = 300.0
@@ -85,7 +86,7 @@ class RemoveMembers(NamedTuple):
         if self.named is not None and not self.named:
             raise UsageError(
                 "no group member was named for removal",
-                "name members as `logctl group members` lists them, or give --all",
+                f"name members as {Command('group members')} lists them, or give --all",
             )
 
     def resolve(self, session: Session) -> RemoveMembers:
@@ -108,7 +109,7 @@ class RemoveMembers(NamedTuple):
         if missing and not self.if_exists:
             raise OperationFailed(
                 f"group {self.group} has no member {' or '.join(missing)}",
-                f"run `logctl group members {self.group}` to list the members",
+                f"run {Command(t'group members {self.group}')} to list the members",
             )
         changes, steps = [], []
         for member in self._chosen():
@@ -167,6 +168,6 @@ def wait_until_empty(session: Session, groups: Iterable[str]) -> None:
                     raise OperationFailed(
                         f"group {group} still has members after {deadline.timeout_s:g} s: {present[0].sentence}",
                         "stop the group's consumers, or remove dead members with "
-                        f"`logctl group remove-members {group} --all`",
+                        f"{Command(t'group remove-members {group} --all')}",
                     )
     session.deadline.renew()

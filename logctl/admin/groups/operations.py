@@ -21,6 +21,7 @@ from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import matching_hint, or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import is_pattern
 
@@ -49,7 +50,7 @@ def live_group(name: str, state: Mapping[str, Any]) -> OperationFailed:
     suffix = f"; its members: {shown}" if shown else ""
     return OperationFailed(
         f"group {name} is {state['state']}, and must be empty{suffix}",
-        f"stop the group's consumers, or remove dead members with `logctl group remove-members {name} --all`",
+        f"stop the group's consumers, or remove dead members with {Command(t'group remove-members {name} --all')}",
     )
 
 
@@ -148,7 +149,7 @@ class CloneOffsets(NamedTuple):
         if SHARE in (source["type"], target["type"] if target is not None else ""):
             raise OperationFailed(
                 "the offsets of share groups cannot be copied",
-                "run `logctl group reset` to set a share group's offsets",
+                f"run {Command('group reset')} to set a share group's offsets",
             )
         held = positions(source)
         topics = {topic for topic, _ in held}
@@ -158,7 +159,7 @@ class CloneOffsets(NamedTuple):
         if self.topics or self.patterns:
             held = {at: offset for at, offset in held.items() if at[0] in names}
         if not held:
-            hint = "run `logctl group lag` to list committed offsets"
+            hint = f"run {Command('group lag')} to list committed offsets"
             raise OperationFailed(f"group {self.source} has no committed offsets to copy", hint)
         current = positions(target)
         differing = dict(source.get("metadata", {}).items() ^ (target or {}).get("metadata", {}).items())

@@ -13,7 +13,6 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Snapshot, State
 from logctl.admin.changes.state_check import ChangeState, agrees, standing_of
 from logctl.admin.contexts.session import ClusterTarget, Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import place
 from logctl.admin.groups.operations import is_live
@@ -21,6 +20,7 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Backoff, Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, StalePlan
 from logctl.common.system import shell_words
 
@@ -81,7 +81,7 @@ def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot, target: Clus
     ]
     live = [change.resource.name for change in changes if _is_held(change, snapshot.states.get(change.resource))]
     if moved:
-        hint = "there were no offsets before the change; `logctl group delete-offsets` removes the present offsets"
+        hint = f"there were no offsets before the change; {Command('group delete-offsets')} removes the present offsets"
         if command := _reset_command(changes, target, remove_members=False):
             hint = f"to return to the old offsets anyway, stop the consumers and run: {command}"
         raise StalePlan(f"{join_names(moved)}, so an undo would skip or repeat records", hint)
@@ -112,5 +112,6 @@ def _reset_command(changes: Sequence[Change], target: ClusterTarget, *, remove_m
     if not rows:
         return ""
     groups = list(dict.fromkeys(row[0] for row in rows))
-    reset = find("group", "reset").command_line({"groups": groups, "from_file": "-", "remove_members": remove_members})
-    return f"{shell_words.print_lines([','.join(map(str, row)) for row in rows])} | {command_for(target, reset)} -y"
+    arguments = {"groups": groups, "from_file": "-", "remove_members": remove_members}
+    reset = find("group", "reset").advised(arguments, target)
+    return f"{shell_words.print_lines([','.join(map(str, row)) for row in rows])} | {reset.line} -y"

@@ -27,6 +27,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 
 _COMMIT_EVERY_S: Final = 5.0
@@ -117,7 +118,7 @@ class GroupReader:
             self._member.leave(Deadline(self._timeout_s))
             raise OperationFailed(
                 f"group {self._group} assigned no partition to this consumer",
-                f"run `logctl group members {self._group}` to see the assignments, or add --follow to wait; "
+                f"run {Command(t'group members {self._group}')} to see the assignments, or add --follow to wait; "
                 "logctl brokers assign no partition of a topic during a restore",
             )
 

@@ -40,6 +40,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.times import seconds_hint
@@ -160,7 +161,7 @@ class ResetGroups(NamedTuple):
         if pending := [place_text(at) for at in offsets if (name, at) in self.pending]:
             doubts.append(
                 f"an open transaction has pending offsets of group {name} in {', '.join(pending)}, and its commit may "
-                "undo the reset: wait until the transaction has ended, or end it with `logctl txn terminate`"
+                f"undo the reset: wait until the transaction has ended, or end it with {Command('txn terminate')}"
             )
         return offsets, [*doubts, *self._left_out_warnings(name, current)]
 

@@ -35,6 +35,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal, near_names
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, NotFound, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 
@@ -250,10 +251,11 @@ def _not_an_application(name: str, groups: _Groups) -> OperationFailed:
     if name in groups.found:
         return OperationFailed(
             f"group {name} is not the group of a Kafka Streams application",
-            "for a group that does not belong to Kafka Streams, use `logctl group describe` and `logctl group reset`",
+            f"for a group that does not belong to Kafka Streams, use {Command('group describe')} and "
+            f"{Command('group reset')}",
         )
     near = near_names(name, groups.names())
-    hint = "run `logctl stream list` to list the applications"
+    hint = f"run {Command('stream list')} to list the applications"
     if near:
         hint = f"did you mean the Kafka Streams application {' or '.join(near)}?"
     message = f"Kafka Streams application {name} does not exist: it has neither a group nor internal topics"

@@ -13,7 +13,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.group_kinds import STREAMS, Group
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 from logctl.wire import errors
 
 NOT_READY: Final = "NotReady"
@@ -23,7 +23,7 @@ StatusCode = Literal[
 _REMEDIES: Final[Mapping[StatusCode, str]] = {
     "missing-source-topics": "create the source topics, or correct their names in the application",
     "incorrectly-partitioned-topics": "give joined topics the same number of partitions; for an internal topic, stop "
-    "the application and run `logctl stream reset`",
+    "the application and run {reset}",
     "missing-internal-topics": "the application's log has the broker's reason, such as a missing `create` permission, "
     "a replication.factor above the number of brokers, or an invalid topic.* setting",
     "stale-topology": "upgrade or stop these instances",
@@ -40,15 +40,15 @@ class TopologyStatus(NamedTuple):
 
     @property
     def remedy(self) -> str:
-        return self.advice or _REMEDIES[self.code]
+        return self.advice or _REMEDIES[self.code].format(reset=Command("stream reset"))
 
 
 def topology_change_advice(group: str) -> str:
     """Return how a streams group comes to accept another topology."""
     separator = ["--"] if group.startswith("-") else []
 
-    def command(verb: str, *names: str) -> str:
-        return f"`{shell_words.join(['logctl', 'group', verb, *separator, *names])}`"
+    def command(verb: str, *names: str) -> Command:
+        return Command(t"group {verb} {separator} {list(names)}")
 
     copy = f"{group}-offsets"
     return (

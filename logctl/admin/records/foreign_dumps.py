@@ -12,6 +12,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 
 KCAT_START: Final = b'{"topic":"'
@@ -41,8 +42,8 @@ def _check_intact(item: Mapping[str, Any], number: int) -> None:
             raise UsageError(
                 f"line {number}: the {part} looks like binary data in which a tool such as jq replaced bytes with "
                 "U+FFFD, so this record and others of the dump may be damaged",
-                "load kcat's unchanged output, or export the topic with `logctl record consume TOPIC -o json`, which "
-                "keeps binary data as base64",
+                f"load kcat's unchanged output, or export the topic with {Command('record consume TOPIC -o json')}, "
+                "which keeps binary data as base64",
             )
 
 

@@ -9,7 +9,7 @@ from logctl.wire.records import Record
 
 MASKED_EXPORT: Final = (
     'this export has masked records, which are marked as "masked": a load would write *** in place of their data; '
-    "`logctl record copy` copies the stored data"
+    "`record copy` copies the stored data"
 )
 
 

@@ -26,6 +26,7 @@ from logctl.client.consuming.read_errors import may_pass, read_refusal
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire.errors import WireError
 from logctl.wire.records import BatchHeader, Record, check_batch, unchecked_records
@@ -217,7 +218,7 @@ def _add_records(sample: _Open, batch: memoryview, header: BatchHeader) -> None:
 
 
 def _no_records(place: TopicPartition) -> OperationFailed:
-    hint = f"for a tiered topic, remote storage may be slow: run `logctl tier status {place[0]}`"
+    hint = f"for a tiered topic, remote storage may be slow: run {Command(t'tier status {place[0]}')}"
     return OperationFailed(f"{_where(place)}: the leader returned no records", hint)
 
 

@@ -18,6 +18,7 @@ from uuid import UUID
 
 from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes, MaskedPayload
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.codecs.codec import Codec, RegisteredCodec
 from logctl.schemas.codecs.id_headers import ID_HEADERS, HeaderId, id_header
@@ -242,7 +243,7 @@ class RecordSchemas:
         """Returns the codec, which now warns of ambiguous message indexes."""
         if registered.schema.ambiguity:
             lead = f"schema id {registered.id} is from an earlier release of logctl, and has ambiguous message indexes"
-            remedy = "`logctl service registry run --dry-run` shows the remedy"
+            remedy = f"{Command('service registry run --dry-run')} shows the remedy"
             codec: Any = registered.codec
             codec.warn_of(registered.schema.java_messages, lambda effect: self._warn(f"{lead}: {effect}; {remedy}"))
         return registered
@@ -345,8 +346,9 @@ def _of_subject(registry: SchemaRegistryClient, subject: str, version: int | Non
     if found is None:
         missing = f"subject {subject}" if version is None else f"version {version} of subject {subject}"
         hint = (
-            "`logctl schema list` shows the subjects, and `logctl schema register SUBJECT FILE --format FORMAT` adds "
-            "a schema, such as the output of `logctl schema show` for another registry"
+            f"{Command('schema list')} shows the subjects, and "
+            f"{Command('schema register SUBJECT FILE --format FORMAT')} adds a schema, such as the output of "
+            f"{Command('schema show')} for another registry"
         )
         raise UnknownSubject(f"the schema registry has no {missing}", hint)
     return compile_codec(registry, found.id, found.source)

@@ -37,6 +37,7 @@ from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.admin.group_kinds import STREAMS
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, is_pattern, matching
 
@@ -59,7 +60,7 @@ class ApplicationResetRequest(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if is_pattern(self.name):
-            raise UsageError(f"{self.name!r} is a pattern, but `logctl stream reset` takes one exact application id")
+            raise UsageError(f"{self.name!r} is a pattern, but `stream reset` takes one exact application id")
         for topic in (*self.inputs, *self.intermediate):
             check_name(topic)
         if both := sorted(set(self.inputs) & set(self.intermediate)):
@@ -170,7 +171,7 @@ def _not_internal(application: StreamsApplication, flag: str, pattern: str) -> O
     reason = "no such internal topic"
     if owner:
         reason = f"the topic belongs to application {owner.application}, not to {application.name}"
-    hint = f"run `logctl stream describe {application.name}` to list the application's topics"
+    hint = f"run {Command(t'stream describe {application.name}')} to list the application's topics"
     return OperationFailed(f"{flag} {pattern}: {reason}", hint)
 
 

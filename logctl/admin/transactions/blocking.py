@@ -21,8 +21,8 @@ from logctl.client.admin.transactions import ProducerState, TransactionDescripti
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
-from logctl.common.system import shell_words
 
 _SHOWN: Final = 3
 _CLOCK_SKEW_MS: Final = 60_000
@@ -105,8 +105,8 @@ class BlockingTransaction(NamedTuple):
     def hint(self) -> str:
         first = self.partitions[0]
         if self.is_hanging:
-            words = f"--topic={first.topic} --partition {first.partition} --start-offset {first.start_offset}"
-            return f"no coordinator will end the transaction; abort it with `logctl txn abort {words}`"
+            place = t"--topic={first.topic} --partition {first.partition} --start-offset {first.start_offset}"
+            return f"no coordinator will end the transaction; abort it with {Command(t'txn abort ' + place)}"
         if self.state is None:
             return (
                 "the transactional id is unknown: a coordinator did not answer, or the user lacks Describe on all "
@@ -117,8 +117,8 @@ class BlockingTransaction(NamedTuple):
                 f"the transaction is in state {self.state}, and ends when the leaders and in-sync replicas of its "
                 "partitions have written the transaction markers"
             )
-        command = f"logctl txn terminate {shell_words.quote(f'--transactional-id={self.transactional_id}')}"
-        return f"if the producer has stopped, run `{command}` to abort the transaction before its timeout"
+        command = Command(t"txn terminate --transactional-id={self.transactional_id}")
+        return f"if the producer has stopped, run {command} to abort the transaction before its timeout"
 
 
 def blocking_transactions(

@@ -37,6 +37,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.wire import errors
 
@@ -133,8 +134,8 @@ class AbortHanging(NamedTuple):
         if not self.forced:
             raise OperationFailed(
                 f"the transaction is not hanging: {known}, and will end the transaction at its timeout",
-                f"run `logctl txn terminate {before['held_by']}` to end the transaction now, or add --force to "
-                "`logctl txn abort` to abort it in this partition only",
+                f"run {Command(t'txn terminate {before["held_by"]}')} to end the transaction now, or add --force to "
+                "`txn abort` to abort it in this partition only",
             )
         return (f"{known}; {loss}",)
 
@@ -211,7 +212,9 @@ class Terminate(NamedTuple):
 
     def check(self) -> None:
         if not self.transactional_id:
-            raise UsageError("no transactional id was named", "run `logctl txn list` to list the transactional ids")
+            raise UsageError(
+                "no transactional id was named", f"run {Command('txn list')} to list the transactional ids"
+            )
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(resources=(self.resource,))
@@ -224,7 +227,7 @@ class Terminate(NamedTuple):
         if before is None:
             raise NotFound(
                 f"the transactional id {self.transactional_id} was not found on any coordinator",
-                "run `logctl txn list` to list the transactional ids",
+                f"run {Command('txn list')} to list the transactional ids",
             )
         if not before["open"]:
             note = f"transactional id {self.transactional_id} has no open transaction: its state is {before['state']}"
@@ -233,8 +236,8 @@ class Terminate(NamedTuple):
             raise OperationFailed(
                 f"the transaction of transactional id {self.transactional_id} is committed, and cannot be aborted",
                 "the transaction's commit is not complete yet on "
-                f"{', '.join(before['partitions']) or 'the coordinator'}; run "
-                "`logctl cluster health` to find the partitions without a leader or with too few in-sync replicas",
+                f"{', '.join(before['partitions']) or 'the coordinator'}; run {Command('cluster health')} to find the "
+                "partitions without a leader or with too few in-sync replicas",
             )
         count = len(before["partitions"])
         sentence = (

@@ -12,7 +12,6 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.decoding import UndecodedText
 from logctl.admin.records.search_terms import Unexamined
@@ -24,10 +23,10 @@ from logctl.admin.records.selection import (
     UnexaminedRecords,
 )
 from logctl.admin.records.text import Undecodable
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, PartialFailure
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.target import ClusterTarget
     from logctl.admin.records.browse import Record
     from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 
@@ -145,14 +144,14 @@ class ReportedSelection:
                 )
         return warnings
 
-    def passed_warnings(self, target: ClusterTarget) -> Iterator[str]:
+    def passed_warnings(self) -> Iterator[str]:
         """Yield, for each topic, how many records the group has passed unprinted, and the command that reads them."""
         for topic, spans in self._passed.items():
             offsets = ",".join(f"{number}:{first}-{end}" for number, (first, end) in sorted(spans.items()))
-            command = command_for(target, f"logctl record consume {topic} --offsets {offsets}")
+            command = Command(t"record consume {topic} --offsets {offsets}")
             yield (
                 f"group {self._group} has also moved past {counted(self._passed_counts[topic], 'record')} of topic "
-                f"{topic} that the filters left out; to read the range with these records, run `{command}`"
+                f"{topic} that the filters left out; to read the range with these records, run {command}"
             )
 
     def finish(self) -> None:

@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 
 from logctl.cli.shell.signals import SIGNAL_CHECK_S
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.files.lines import with_line_feeds
 from logctl.common.files.sizes import LINE_MAX_BYTES, RECORD_MAX_BYTES, check_size
@@ -145,7 +146,8 @@ def _check_line(size_bytes: int, number: int) -> None:
     if size_bytes > LINE_MAX_BYTES:
         raise UsageError(
             f"line {number} is longer than {LINE_MAX_BYTES >> 20} MiB",
-            "write one record per line; `logctl record produce --raw` sends a whole file as the value of one record",
+            f"write one record per line; {Command('record produce --raw')} sends a whole file as the value of one "
+            "record",
         )
 
 

@@ -13,6 +13,7 @@ from logctl.admin.records.loaded_ids import LoadedIds
 from logctl.admin.records.text import DecodedJson, Forms, Parsed
 from logctl.cli.shell.output import note
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.system import shell_words
 from logctl.wire.records import Record
 
@@ -35,7 +36,7 @@ class LoadChecks:
             self._warn_once(
                 "masked",
                 f"line {line} was exported with masked data, and such lines are written with *** in place of that "
-                "data; `logctl record copy` copies the stored data",
+                f"data; {Command('record copy')} copies the stored data",
             )
         encoded, source = encode(parsed, line), getattr(parsed, "source_topic", "")
         decoded_parts = [part for part in Forms._fields if isinstance(getattr(parsed.record, part), DecodedJson)]
@@ -63,7 +64,7 @@ class LoadChecks:
                 "dead-letter",
                 f"line {line} is a dead letter, and keeps the headers about its failure, which can shorten its "
                 f"retries; to send it back without them, load it into topic {source}, and run "
-                f"`logctl record copy {source} --to-origin` with your --group, or with the --offsets of the load",
+                f"{Command(t'record copy {source} --to-origin')} with your --group, or with the --offsets of the load",
             )
 
     @cached_property

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -121,5 +122,5 @@ def refuse_file_as_topic(session: Session, topic: str) -> None:
     if not (topic.lower().endswith(_INPUT_SUFFIXES) and os.path.isfile(topic)):
         return
     if all(found.name != topic for found in session.cluster.refresh(session.deadline, None).topics):
-        hint = f"name the topic before the file: `logctl record produce TOPIC {topic}`"
+        hint = f"name the topic before the file: {Command(t'record produce TOPIC {topic}')}"
         raise UsageError(f"{topic} is a file, and the cluster has no such topic", hint)

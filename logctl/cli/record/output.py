@@ -281,7 +281,7 @@ def consume_for(
     finally:
         reader.close()
         signal.signal(signal.SIGTERM, before)
-        for sentence in printed.decoding.passed_warnings(session.target) if printed.decoding else ():
+        for sentence in printed.decoding.passed_warnings() if printed.decoding else ():
             output.warn(sentence)
     return code
 

@@ -22,6 +22,7 @@ from logctl.cli.shell import output
 from logctl.cli.shell.command import reading
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Yes
+from logctl.common.advice import Command
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.common.unused_options import warn_of_unused
@@ -184,8 +185,8 @@ def perf_command(
 def _check(mode: Mode, topic: str | None, numbers: tuple[float | None, ...]) -> None:
     if mode is Mode.CONSUME and topic is None:
         raise UsageError(
-            "`logctl record perf consume` needs an existing topic",
-            "name a topic with --topic, or run `logctl record perf both` to produce and then consume test records",
+            "`record perf consume` needs an existing topic",
+            f"name a topic with --topic, or run {Command('record perf both')} to produce and then consume test records",
         )
     flags = ("-n", "--size", "--rate", "--batch-size", "--partitions")
     for flag, number in zip(flags, numbers, strict=True):
@@ -215,7 +216,7 @@ def _made(session: Session, partitions: int, replication_factor: int | None, kee
     name = f"logctl-perf-{os.urandom(4).hex()}"
     flags = ChangeFlags(yes=True, confirmed=name)
     if not keep and (has_rules_topic(session) or rules_files(session, session.cluster.cluster_id)):
-        session = session.overriding("the temporary topic of `logctl record perf`")
+        session = session.overriding("the temporary topic of `record perf`")
     settings = session.connection_settings._replace(skips_backups=True)  # generated records need no backup
     session = session._replace(connection_settings=settings)
     change(session, CreateTopic(name, partitions, replication_factor), flags)
@@ -223,7 +224,7 @@ def _made(session: Session, partitions: int, replication_factor: int | None, kee
         yield name
     finally:
         if keep:
-            output.note(f"kept topic {name}: delete it with `logctl topic delete {name}`")
+            output.note(f"kept topic {name}: delete it with {Command(t'topic delete {name}')}")
         else:
             change(session.renewed(), DeleteTopics((name,)), flags)
 

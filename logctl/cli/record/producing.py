@@ -23,6 +23,7 @@ from logctl.cli.shell.throttling import announcer
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producing.producer import ProduceOptions, Producer, Tally
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.files.text import STDIN
 from logctl.schemas.codecs.id_headers import may_have_schema_id
@@ -135,8 +136,8 @@ def _warn_if_expired(cluster: Cluster, topic: str, age_ms: int) -> None:
         if expires and 0 <= (retention_ms := int(values.get("retention.ms", -1))) < age_ms:
             output.warn(
                 f"some timestamps are older than the retention of topic {topic} ({duration_text(retention_ms)}), so "
-                f"the cluster may delete these records at once; to keep them, run "
-                f"`logctl config set --topic {topic} retention.ms=-1`"
+                "the cluster may delete these records at once; to keep them, run "
+                f"{Command(t'config set --topic {topic} retention.ms=-1')}"
             )
 
 

@@ -7,8 +7,8 @@ from typing import Annotated, Final
 
 import typer
 
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
-from logctl.common.system.shell_words import quote
 
 ForShareGroup = Annotated[
     str | None,
@@ -65,8 +65,7 @@ _RULED_OUT: Final = (
     (
         {"start": "--from", "from_beginning": "--from-beginning", "offsets": "--offsets"},
         "the start position belongs to the group",
-        "before the group's first read, run `logctl config set --group {group} share.auto.offset.reset=earliest`; "
-        "later, `logctl group reset {group} --topic TOPIC --to-earliest`",
+        "before the group's first read, run {set_start}; later, {reset}",
     ),
     (
         {"stop": "--to"},
@@ -81,7 +80,7 @@ _RULED_OUT: Final = (
     (
         {"isolation": "--isolation"},
         "the isolation level belongs to the group",
-        "run `logctl config set --group {group} share.isolation.level=read_committed`",
+        "run {set_isolation}",
     ),
     (
         _FILTERS,
@@ -91,7 +90,7 @@ _RULED_OUT: Final = (
     (
         {"count": "--count"},
         "the records would be accepted without being printed",
-        "run `logctl group lag {group}` to count the unfinished records",
+        "run {lag} to count the unfinished records",
     ),
 )
 """Options by parameter, the reason, and the way to get the effect."""
@@ -109,4 +108,10 @@ def check_share_options(group: str | None, typed: Collection[str]) -> None:
         raise UsageError("--release cannot be combined with --reject")
     for flags, reason, hint in _RULED_OUT:
         for flag in (flag for name, flag in flags.items() if name in typed):
-            raise UsageError(f"--share-group cannot be combined with {flag}: {reason}", hint.format(group=quote(group)))
+            advice = hint.format(
+                set_start=Command(t"config set --group {group} share.auto.offset.reset=earliest"),
+                reset=Command(t"group reset {group} --topic TOPIC --to-earliest"),
+                set_isolation=Command(t"config set --group {group} share.isolation.level=read_committed"),
+                lag=Command(t"group lag {group}"),
+            )
+            raise UsageError(f"--share-group cannot be combined with {flag}: {reason}", advice)

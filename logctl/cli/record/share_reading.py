@@ -35,6 +35,7 @@ from logctl.client.consuming.share_consumer import FailedAcknowledgement, Locked
 from logctl.client.consuming.share_session import ShareOutcome
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import (
     AccessDenied,
     DeadlineExceeded,
@@ -43,7 +44,6 @@ from logctl.common.errors import (
     PartialFailure,
     UsageError,
 )
-from logctl.common.system.shell_words import quote
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -168,7 +168,7 @@ class ShareReading:
     def check_acknowledged(self) -> None:
         """Raises if records were written whose acknowledgement failed."""
         group = self._consumer.group
-        hint = f"run `logctl group lag {quote(group)}` to see what the group has not finished"
+        hint = f"run {Command(t'group lag {group}')} to see what the group has not finished"
         if self._refused:
             message = f"{counted(self._refused, 'record')} could not be acknowledged, and may be delivered again"
             if self._refused == self.handled:
@@ -206,7 +206,7 @@ class ShareReading:
         if self._options.stop is not None or self._options.idle_s is not None:
             raise OperationFailed(
                 f"share group {group} assigned no partition to this member within {self._session.timeout_s:g} s",
-                f"run `logctl group members {quote(group)}` to see the assignments, or add --follow to wait",
+                f"run {Command(t'group members {group}')} to see the assignments, or add --follow to wait",
             )
         self._session.cluster.warn_operator(f"share group {group} has assigned no partition to this member; waiting")
 
@@ -346,12 +346,15 @@ class ShareReading:
         counts, group = Counter(topic for topic, _ in self._partitions), self._consumer.group
         places = [name if len(new[name]) == counts[name] else f"{name}:{','.join(new[name])}" for name in sorted(new)]
         unless = "" if start else f", unless its {_START_SETTING} says otherwise"
-        reset = f"logctl group reset {quote(group)} {' '.join(f'--topic {place}' for place in places)} --to-earliest"
+        topics = [word for place in places for word in ("--topic", place)]
+        reset = Command(t"group reset {group} {topics} --to-earliest")
         return [
             f"share group {group} has no start offset in {', '.join(places)}, and starts after the last record"
             f"{unless}; on Apache Kafka every run starts there again, until a record is acknowledged",
-            f"hint: to skip no record, stop the members and run `{reset}`; before a group's first read, "
-            f"`logctl config set --group GROUP {_START_SETTING}=earliest` does the same",
+            (
+                f"hint: to skip no record, stop the members and run {reset}; before a group's first read, "
+                f"{Command(t'config set --group GROUP {_START_SETTING}=earliest')} does the same"
+            ),
         ]
 
 

@@ -21,8 +21,8 @@ from logctl.client.producing.transaction_errors import (
     TransactionTimedOut,
 )
 from logctl.client.producing.transactions import TransactionalProducer, TransactionPhase
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError
-from logctl.common.system import shell_words
 
 DEFAULT_TIMEOUT_MS: Final = 900_000
 """The default of transaction.max.timeout.ms."""
@@ -113,7 +113,7 @@ def _abort(transaction: TransactionalProducer, topic: str) -> None:
         output.warn(
             f"the transaction's abort was not confirmed ({reason}); read_committed consumers of topic {topic} may wait "
             "until the transaction times out, or until you run "
-            f"`{_command('txn terminate', transaction.transactional_id)}`"
+            f"{_command('txn terminate', transaction.transactional_id)}"
         )
         return
     output.note(f"the transaction was aborted: no record was committed in topic {topic}")
@@ -133,18 +133,19 @@ def _for_the_shell(error: BaseException) -> BaseException:
 def _unknown(transaction: TransactionalProducer, topic: str, tally: Tally, error: BaseException) -> CommitUnknown:
     message = error.message if isinstance(error, CommitUnknown) else _INTERRUPTED
     hint = (
-        f"before you produce the records again, run `{_command('txn describe', transaction.transactional_id)}`: "
+        f"before you produce the records again, run {_command('txn describe', transaction.transactional_id)}: "
         "PrepareCommit or CompleteCommit means that all records are committed, CompleteAbort that none is, and Ongoing "
         "that the outcome is still open"
     )
     for number, (offset, _) in sorted(tally.offsets.items())[:1]:
         read = f"record consume -p {number} --from {offset} --to {offset + 1} --isolation read_committed"
         hint += (
-            f"; if another producer has used the transactional id meanwhile, run `{_command(read, topic)}` instead: "
+            f"; if another producer has used the transactional id meanwhile, run {_command(read, topic)} instead: "
             "when it succeeds, it prints a record only if your records were committed"
         )
     return CommitUnknown(message, hint)
 
 
-def _command(words: str, argument: str) -> str:
-    return f"logctl {words} {'-- ' if argument.startswith('-') else ''}{shell_words.quote(argument)}"
+def _command(words: str, argument: str) -> Command:
+    separator = ["--"] if argument.startswith("-") else []
+    return Command(t"{words.split()} {separator} {argument}")

@@ -4,7 +4,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.records.decoding import UndecodedText
 from logctl.admin.records.search_terms import Unexamined
 from logctl.admin.records.text import Undecodable
@@ -39,7 +38,7 @@ def consume(values, *, is_last=False, **options):
         selection.finish()
     except (OperationFailed, PartialFailure) as raised:
         error = type(raised)
-    passed = "".join(one.split("--offsets ")[1].rstrip("`") for one in selection.passed_warnings(ClusterTarget()))
+    passed = "".join(one.split("--offsets ")[1].rstrip("`") for one in selection.passed_warnings())
     return "".join(record.value.decode() for record in event.records), consumer.done["t", 0], passed, error
 
 
