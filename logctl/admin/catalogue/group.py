@@ -457,7 +457,7 @@ def reset(
 
     Details:
     An out-of-range offset is replaced by the nearest valid offset, with a warning. A time after the last record means
-    the latest offset.
+    the latest offset. An offset beyond the end or a future time is refused if the group would skip unread records.
     """
     from logctl.admin.groups.chosen import ChosenGroups
     from logctl.admin.groups.reset import ResetTarget, ResetTo

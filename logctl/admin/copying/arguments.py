@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NotRequired, TypedDict, cast
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource
@@ -15,6 +16,8 @@ from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.common.errors import UsageError
 
 COPY_ACTION: Final = "copy.records"
+UNREADABLE: Final = "records-unreadable"
+"""The kind that --skip-unreadable allows. A copy leaves such records out if the kind is allowed."""
 NAME_PREFIX: Final = "logctl-copy-"
 """Begins the transactional id of a copy, and the name of its temporary group."""
 
@@ -157,6 +160,12 @@ def unreadable_advice(session: Session, given: dict[str, Any]) -> str:
     from logctl.admin.records.selection import FORMAT_ADVICE
 
     return f"{FORMAT_ADVICE}; to leave such records out, run `{copy_command(session, given, skip_unreadable=True)}`"
+
+
+def unreadable_warning(session: Session, given: dict[str, Any], topic: str, finding: str, **fields: Any) -> Consequence:
+    """Return the warning about records that the filters cannot examine."""
+    advice = "" if given.get("skip_unreadable") else unreadable_advice(session, given)
+    return warning(UNREADABLE, f"{finding}; the copy would leave such records out", advice, topic=topic, **fields)
 
 
 def copy_command(session: Session, given: dict[str, Any], **changed: Any) -> str:

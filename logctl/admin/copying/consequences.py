@@ -10,7 +10,7 @@ from uuid import UUID
 from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.copying.arguments import RecordCopy, copies_in
+from logctl.admin.copying.arguments import RecordCopy, copies_in, unreadable_warning
 from logctl.admin.copying.checks import known_settings
 from logctl.admin.copying.passed_records import superseded_warnings
 from logctl.admin.copying.progress import read_progress, remaining_copy
@@ -30,7 +30,7 @@ from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.records.key_placement import partition_count, partitioner_choice, topic_layout
 from logctl.admin.records.placement_rule import KeyLayout, Placement, placement_doubt, returned_keys_doubt
 from logctl.admin.records.record_view import find_registry
-from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, UnexaminedRecords
+from logctl.admin.records.selection import UnexaminedRecords
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
 from logctl.client.admin.configs import broker_settings
 from logctl.client.consuming.consumer import ConsumeOptions
@@ -109,6 +109,17 @@ class _Sample:
 
 
 def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what a sample of the records shows. A failed check refuses only a copy that can replace values."""
+    try:
+        yield from _sampled_consequences(plan, session)
+    except LogctlError as error:
+        if not (names := sorted(plan.topics_losing_records)):
+            raise
+        message = f"the copies may replace newer values in {with_noun('topic', names)}, and that could not be checked"
+        yield warning("unchecked", f"{message}: {error.message}", error.hint)
+
+
+def _sampled_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     for copy in map(remaining_copy, copies_in(plan)):
         settings = known_settings(session, copy["target_ids"])
         with source_session(session, copy["source_cluster"]) as source:
@@ -124,13 +135,8 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
         if sample.binary_finding:
             yield warning("records-binary", *sample.binary_finding)
         if sample.unexamined.count:
-            fate = (
-                "leaves them out"
-                if copy.get("skips_unreadable")
-                else f"stops before them, unless {SKIP_OPTION} is given"
-            )
-            message = f"{'at least ' * (not sample.is_whole)}{sample.unexamined.sentence()}; the copy {fate}"
-            yield warning("records-unreadable", message, FORMAT_ADVICE, records=sample.unexamined.count)
+            finding = f"{'at least ' * (not sample.is_whole)}{sample.unexamined.sentence()}"
+            yield unreadable_warning(session, copy["given"], copy["source"], finding, records=sample.unexamined.count)
         if not sample.is_whole:
             yield unknown(
                 f"only the first {counted(sample.count, 'record')} were checked for their age, keys and schema ids"
@@ -143,13 +149,19 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             if name in settings:
                 yield from _in_target(session, copy, name, settings[name].values, sample)
             elif name in copy["target_ids"]:
-                message = (
-                    f"copies may expire at once or replace newer values: the settings of topic {name} cannot be read"
-                )
-                yield warning("target-unchecked", message, "the check needs DescribeConfigs on the topic", topic=name)
+                yield _unread_settings(name, is_empty=copy["targets"][name]["is_empty"])
             else:
                 values = {"retention.ms": str(_default_retention_ms(session))} | copy["new_settings"]
                 yield from _in_target(session, copy, name, values, sample)
+
+
+def _unread_settings(name: str, *, is_empty: bool) -> Consequence:
+    """Return the warning about a target whose settings cannot be read. An empty target has no values to lose."""
+    reason, advice = f"the settings of topic {name} cannot be read", "the check needs DescribeConfigs on the topic"
+    if is_empty:
+        return warning("retention-unchecked", f"copies may expire at once: {reason}", advice, topic=name)
+    message = f"copies may expire at once or replace newer values: {reason}"
+    return warning("target-unchecked", message, advice, topic=name)
 
 
 def _since_interruption(session: Session, source: Session, copy: RecordCopy) -> Iterator[Consequence]:
@@ -170,8 +182,7 @@ def _since_interruption(session: Session, source: Session, copy: RecordCopy) -> 
         given = copy["given"] | {"skip_superseded": False, "skip_copied": True}
         if copy["given"].get("skip_superseded"):
             given["stop"] = given.get("stop") or "end"  # another range, so that the command plans anew
-        for sentence in superseded_warnings(session, selection, given):
-            yield warning("dead-letters-superseded", sentence)
+        yield from superseded_warnings(session, selection, given)
     session.deadline.renew()
 
 
@@ -199,7 +210,10 @@ def _merged_keys(copy: RecordCopy, sample: _Sample, partitions: int) -> Iterator
             "in any order: an older value can become a key's last value"
         )
         advice = "if partitions were added, copy first with --to and then with --from the time of that change"
-        yield warning("key-order-lost", message, advice, topic=copy["source"], keys=count or None)
+        if count:
+            yield warning("key-order-lost", message, advice, topic=copy["source"], keys=count)
+        else:
+            yield warning("key-order-doubtful", message, advice, topic=copy["source"], keys=None)
 
 
 def _outdated_keys(source: Session, topic: str, sample: _Sample) -> Iterator[Consequence]:
@@ -216,11 +230,16 @@ def _outdated_keys(source: Session, topic: str, sample: _Sample) -> Iterator[Con
         f"the filters {verb} the tombstone or the newer value of {amount} in the compacted topic {topic}, so "
         "deleted or outdated values become the last values of the copy"
     )
-    yield warning("outdated-values", message, "--key copies all records of a key", topic=topic, keys=count or None)
+    advice = "--key copies all records of a key"
+    if count:
+        yield warning("outdated-values", message, advice, topic=topic, keys=count)
+    else:
+        yield warning("values-maybe-outdated", message, advice, topic=topic, keys=None)
 
 
 def _misplaced_keys(session: Session, source: Session, copy: RecordCopy, sample: _Sample) -> Iterator[Consequence]:
-    """Warn if copies may be separated from the other records of their keys."""
+    """Warn if copies may be separated from the other records of their keys. That is harm only if the target's keys
+    show a partitioner, which the copy does not follow."""
     placement = Placement(copy["partitioner"], copy["keeps_partitions"])
     if not sample.sources:
         return
@@ -237,8 +256,10 @@ def _misplaced_keys(session: Session, source: Session, copy: RecordCopy, sample:
             message = returned_keys_doubt(name, returned, held, placement.partitioner)
         else:
             message = placement_doubt(name, placement, choice, held, of_source, "--partitioner ")
-        if message:
+        if message and held.evident and (placement.keeps_partitions or placement.partitioner not in held.evident):
             yield warning("keys-misplaced", message, topic=name)
+        elif message:
+            yield warning("keys-maybe-misplaced", message, topic=name)
     session.deadline.renew()
     source.deadline.renew()
 
@@ -302,7 +323,7 @@ def _replaced_values(session: Session, copy: RecordCopy, name: str, sample: _Sam
         yield warning("newer-values-replaced", message, advice, topic=name, keys=len(keys))
     elif not is_whole:
         message = f"old values may replace newer values in the compacted topic {name}; not all keys could be compared"
-        yield warning("newer-values-replaced", message, topic=name, keys=None)
+        yield warning("unchecked", message, "copy a smaller range, or into an empty topic", topic=name)
 
 
 def _schemas_of(record: Record) -> Iterator[int | UUID]:
@@ -318,20 +339,26 @@ def _foreign_schemas(session: Session, source: Session, schemas: set[int | UUID]
     """Warn unless the target's registry has the same schemas under these ids."""
     if not schemas:
         return
-    suspects, fault = sorted(schemas, key=str)[:_COMPARED_IDS], "and the two clusters' registries could not be compared"
+    suspects, is_compared = sorted(schemas, key=str)[:_COMPARED_IDS], False
     with suppress(LogctlError):
         theirs, ours = _schema_texts(source, suspects), _schema_texts(session, suspects)
         if theirs is not None and ours is not None:
             suspects = [schema for schema in theirs if ours.get(schema) != theirs[schema]]
-            fault = "for which the target's registry has another schema or none"
+            is_compared = True
     if suspects:
-        message = f"the records have schema {with_noun('id', suspects)} of the source's registry, {fault}"
+        message = f"the records have schema {with_noun('id', suspects)} of the source's registry"
         advice = (
             "consumers must use the source's registry, or get its schemas by "
             f"{Command('schema export', on=source.target)} and {Command('schema import', on=session.target)}; if the "
             "ids are taken, export with `record consume --decode`, and load with `record produce --json --encode`"
         )
-        yield warning("foreign-schema-ids", message, advice, ids=list(map(str, suspects)))
+        ids = list(map(str, suspects))
+        if is_compared:
+            message += ", for which the target's registry has another schema or none"
+            yield warning("foreign-schema-ids", message, advice, ids=ids)
+        else:
+            message += ", and the two clusters' registries could not be compared"
+            yield warning("schema-ids-uncompared", message, advice, ids=ids)
 
 
 def _schema_texts(session: Session, schemas: list[int | UUID]) -> dict[int | UUID, str] | None:

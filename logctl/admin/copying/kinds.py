@@ -13,7 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Observe, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import ClusterTarget, Session
-from logctl.admin.copying.arguments import COPY_ACTION, RecordCopy, copies_in, copy_sentence, spans_text
+from logctl.admin.copying.arguments import COPY_ACTION, UNREADABLE, RecordCopy, copies_in, copy_sentence, spans_text
 from logctl.admin.copying.checks import check_other_guard, check_topics, internal_topics
 from logctl.admin.copying.consequences import reader_consequences, record_consequences
 from logctl.admin.copying.progress import remaining_copy
@@ -34,7 +34,8 @@ def _effects(copy: RecordCopy, context: StepContext) -> Iterator[Effect]:
     for name in filter(seen.topics.__contains__, names):
         values = {config.name: config.value for config in seen.settings.get(Entity("topic", name), ())}
         replaces = "compact" in (values.get("cleanup.policy") or "compact") and not copy["targets"][name]["is_empty"]
-        yield Effect(Risk.DESTRUCTIVE if replaces else Risk.DISRUPTIVE, "", Resource("topic", name), replaces)
+        topic = Resource("topic", name)
+        yield Effect(Risk.DESTRUCTIVE if replaces else Risk.DISRUPTIVE, resource=topic, deletes=replaces)
     if copy["group"]:
         yield Effect(Risk.DISRUPTIVE, resource=None if copy["source_cluster"] else Resource("group", copy["group"]))
 
@@ -57,6 +58,8 @@ def _check_steps(plan: Plan, session: Session, read: Observe) -> Plan:
             if copy["group"] and copy["source_cluster"]:
                 check_other_guard(source, copy["group"])
             plan = _with_progress(plan, copy)
+        if copy.get("skips_unreadable"):  # the plans of earlier releases list no allowed kinds
+            plan = plan.allowing(UNREADABLE)
     return plan
 
 

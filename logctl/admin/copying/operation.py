@@ -10,6 +10,7 @@ from contextlib import suppress
 from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, distinct, warning
 from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Step, merge_plans
 from logctl.admin.changes.snapshot import BY_STEP, Snapshot, SnapshotRequest, Topic
 from logctl.admin.contexts.record_settings import record_settings
@@ -17,6 +18,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.copying import checks
 from logctl.admin.copying.arguments import (
     COPY_ACTION,
+    UNREADABLE,
     CopyFilters,
     CopyHeaders,
     CopyTarget,
@@ -29,7 +31,7 @@ from logctl.admin.copying.arguments import (
     route_text,
     skipped_advice,
     spans_text,
-    unreadable_advice,
+    unreadable_warning,
 )
 from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.origins import RecordOrigin
@@ -208,8 +210,10 @@ class CopyRecords(NamedTuple):
         if self._adjusted(copy) != copy:
             plan, adjusted = record.plan(), _copy_plan(self._adjusted(copy), None, ())
             steps = (*plan.steps[:-1], adjusted.steps[0]._replace(about=plan.steps[-1].about))
-            warnings = tuple(dict.fromkeys((*plan.warnings, *adjusted.warnings)))
-            record.document = plan._replace(steps=steps, summary=adjusted.summary, warnings=warnings).document()
+            consequences = distinct((*plan.consequences, *adjusted.consequences))
+            allowed = (plan.allowed - {UNREADABLE}) | adjusted.allowed
+            plan = plan._replace(steps=steps, summary=adjusted.summary, consequences=consequences, allowed=allowed)
+            record.document = plan.document()
         return record
 
     def resolve(self, session: Session) -> Operation:
@@ -247,25 +251,20 @@ class CopyRecords(NamedTuple):
         creation, new_settings = self._creation(session, source, topic) if self.target else (Plan(""), {})
         selection = CopySelection(source, self.source, self._range()._replace(timeout_s=source.timeout_s), self.group)
         if self.start and selection.has_group_offsets:
-            reset = Command(t"group reset {self.group} --topic {self.source} --to-earliest", on=source.target)
-            warnings.append(
-                f"group {self.group} continues at its committed offsets, and --from applies only to partitions without "
-                f"such an offset; to copy all records again, first run {reset}"
-            )
+            warnings.append(self._ignored_start(source))
         planned_ms = now_ms()
         spans = selection.spans if self.target else selection.nearby_spans
         earlier = earlier_copies(session, topic.id_text, spans, self.target)
-        filters = self._scanned(session, source, selection, planned_ms, earlier)
-        warnings += self._repeat_warnings(session, selection)
+        filters = self._scanned(source, selection, planned_ms, earlier)
         searched = filters.description if filters else ""
-        warnings += [filters.mask_note] if filters and filters.mask_note else []
+        warnings += self._filter_warnings(session, selection, filters)
         if selection.origins:
             selection.leave_out(
                 checks.origin_obstacles(session, selection.origins, self.source if is_same_cluster else None)
             )
         if selection.unrouted and not (selection.origins or self.group):
             raise OperationFailed("; ".join(selection.unrouted_sentences()), selection.unrouted_hint(session))
-        warnings += [*selection.warnings, *selection.unrouted_sentences()]
+        warnings += [*self._repeat_warnings(session, selection), *selection.consequences]
         warnings += superseded_warnings(session, selection, self.given)
         warnings += self._redrive_warnings(session, selection)
         names = [self.target] if self.target else sorted(selection.origins)
@@ -274,8 +273,10 @@ class CopyRecords(NamedTuple):
             advice = filters.no_match_advice() if filters else ""
             details = f"; searched for {searched}" * bool(searched) + f"; {advice}" * bool(advice)
             notes = (f"topic {self.source} has no committed record {which}{details}",)
-            warnings += [filters.binary_warning] if filters and filters.binary_warning else []
-            return Plan(f"copy records of topic {self.source}", notes=notes, warnings=tuple(warnings))
+            warnings += (
+                [warning("records-binary", filters.binary_warning)] if filters and filters.binary_warning else []
+            )
+            return Plan(f"copy records of topic {self.source}", notes=notes, consequences=tuple(warnings))
         warnings += passed_warnings(session, source, selection, self.group, self.given)
         copy = self._arguments(session, source, topic, selection.spans, names)
         copy["new_settings"] = new_settings
@@ -290,30 +291,53 @@ class CopyRecords(NamedTuple):
             copy["superseded"] = selection.leave_out_superseded()
         return self._whole_plan(copy, selection, creation, warnings)
 
-    def _whole_plan(self, copy: RecordCopy, selection: CopySelection, creation: Plan, warnings: list[str]) -> Plan:
+    def _whole_plan(
+        self, copy: RecordCopy, selection: CopySelection, creation: Plan, warnings: list[Consequence]
+    ) -> Plan:
         """Return the plan of the copy, after the creation of its target if there is one."""
         lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]
         if self.group and not selection.has_group_offsets:
             lines.append(f"group {self.group} has no offsets in topic {self.source}, so this is the group's first run")
         plan = _copy_plan(copy, selection.count if self.target else selection.origins.total(), lines)
         about = tuple(change.resource for change in (*plan.changes, *creation.changes))
-        plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), warnings=(*warnings, *plan.warnings))
+        plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), consequences=(*warnings, *plan.consequences))
         return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
 
-    def _repeat_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
-        if not (count := selection.repeats.total()):
+    def _ignored_start(self, source: Session) -> Consequence:
+        message = (
+            f"group {self.group} continues at its committed offsets, and --from applies only to partitions without "
+            "such an offset"
+        )
+        reset = Command(t"group reset {self.group} --topic {self.source} --to-earliest", on=source.target)
+        return warning("start-ignored", message, f"to copy all records again, first run {reset}", group=self.group)
+
+    def _filter_warnings(
+        self, session: Session, selection: CopySelection, filters: RecordSelection | None
+    ) -> Iterator[Consequence]:
+        if filters and filters.mask_note:
+            yield warning("filters-masked", filters.mask_note)
+        if selection.unexamined:
+            message = f"the filters cannot examine topic {self.source}, {selection.unexamined}"
+            yield unreadable_warning(session, self.given, self.source, message)
+
+    def _repeat_warnings(self, session: Session, selection: CopySelection) -> Iterator[Consequence]:
+        is_narrowed = self.skips_superseded and not self.skips_copied
+        repeats = selection.repeats_without_superseded() if is_narrowed else selection.repeats
+        if not (count := repeats.total()):
             if self.skips_copied:
-                yield "--skip-copied leaves nothing out, because this machine has copied none of these records"
+                message = "--skip-copied leaves nothing out, because this machine has copied none of these records"
+                yield warning("copied-left-out", message, plans=[], records=0)
             return
-        plans = list(selection.repeats)
+        plans = list(repeats)
         finding = f"{with_noun('plan', plans)} {'have' if plans[1:] else 'has'} already copied {count:,} of the records"
         if self.skips_copied:
-            yield f"{finding}, which this copy leaves out"
+            yield warning("copied-left-out", f"{finding}, which this copy leaves out", plans=plans, records=count)
         else:
-            command = copy_command(session, self.given, skip_copied=True)
-            yield f"{finding}, which the target would get twice; to copy only the others, run `{command}`"
+            message = f"{finding}, which the target would get twice"
+            advice = f"to copy only the others, run `{copy_command(session, self.given, skip_copied=True)}`"
+            yield warning("records-repeated", message, advice, plans=plans, records=count)
 
-    def _redrive_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
+    def _redrive_warnings(self, session: Session, selection: CopySelection) -> Iterator[Consequence]:
         def original_command(origin: RecordOrigin, offset: int) -> str:
             cluster = {name: self.given.get(name) for name in ("from_context", "from_bootstrap")}
             offsets = f"{origin.partition}:{offset}-{offset + 1}"
@@ -324,41 +348,40 @@ class CopyRecords(NamedTuple):
                 return bool(checks.existing_topics(session, [name]))
             return True
 
+        yield from (warning("origin-unusable", sentence) for sentence in selection.unrouted_sentences())
         yield from selection.missing.warnings(selection.origins, original_command)
         yield from selection.missing.doubts(self.source, selection.origins, exists)
 
     def _scanned(
-        self, session: Session, source: Session, selection: CopySelection, planned_ms: int, earlier: list[EarlierCopy]
+        self, source: Session, selection: CopySelection, planned_ms: int, earlier: list[EarlierCopy]
     ) -> RecordSelection | None:
-        """Read the records if the plan depends on them, and return the filters. Raises OperationFailed for a
-        record that the filters cannot examine."""
+        """Read the records if the plan depends on them, and return the filters."""
         filters = record_selection(source, self.source, self.filters, planned_ms)
-        needs_scan = self.target is None or bool(self.at_most)
-        if needs_scan or earlier or (self.group and filters):
+        if self.target is None or self.at_most or earlier or (self.group and filters):
             copied = CopiedRecords(source, self.source, self.target, earlier)
             selection.scan(
                 filters, self.at_most, copied, finds_origins=self.target is None, skips_copied=self.skips_copied
             )
-        if needs_scan and selection.unexamined and not self.skips_unreadable:
-            message = f"nothing was copied: the filters cannot examine topic {self.source}, {selection.unexamined}"
-            raise OperationFailed(message, unreadable_advice(session, self.given))
         return filters
 
-    def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[str]:
+    def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[Consequence]:
         """Yield the warnings about the request. Raises UsageError for a topic that would be copied onto itself."""
-        yield from plain_filters(self.filters).warnings()
+        yield from (warning("filter-suspect", sentence) for sentence in plain_filters(self.filters).warnings())
         span = self._range()
-        if warning := empty_range_warning(span.start, span.stop):
-            yield warning
+        if message := empty_range_warning(span.start, span.stop):
+            yield warning("range-empty", message)
         if record_settings(source.target, source.connection_settings).masks:
-            yield "the masking rules apply only to the filters: the copies have the unmasked data"
+            yield warning(
+                "copies-unmasked", "the masking rules apply only to the filters: the copies have the unmasked data"
+            )
         if is_same_cluster and self.source == self.target:
             if self.group or not (
                 self.offsets or self.start or self.stop or self.at_most or any(self.filters.values())
             ):
                 hint = "to append some records again, select them by a range or a filter, without --group"
                 raise UsageError(f"topic {self.source} is both the source and the target", hint)
-            yield f"topic {self.source} is both the source and the target, and will have the selected records twice"
+            message = f"topic {self.source} is both the source and the target, and will have the selected records twice"
+            yield warning("copied-onto-source", message)
 
     def _creation(self, session: Session, source: Session, topic: Topic) -> tuple[Plan, dict[str, str]]:
         """Return the plan that creates the target, and the target's settings. Both are empty if the target exists."""
@@ -376,7 +399,8 @@ class CopyRecords(NamedTuple):
             own = own_settings(source.cluster, topic._replace(configs=overrides))
             configs = {name: own[name] for name in _INHERITED if name in own}
         else:
-            warnings.append(f"topic {self.target} gets the default retention: the source's settings cannot be read")
+            message = f"topic {self.target} gets the default retention: the source's settings cannot be read"
+            warnings.append(warning("retention-not-copied", message))
         if self.origin_headers:  # compaction or a short retention would remove records that are set aside
             limit = limit_of({**settings.values, **configs}, "max.message.bytes") if settings else 0
             configs = {"cleanup.policy": "delete"}
@@ -388,7 +412,7 @@ class CopyRecords(NamedTuple):
         )
         plan = create.plan(Snapshot())
         steps = tuple(step._replace(undo=None) for step in plan.steps)
-        return plan._replace(steps=steps, warnings=(*plan.warnings, *warnings)), configs
+        return plan._replace(steps=steps).with_consequences(warnings), configs
 
     def _arguments(
         self, session: Session, source: Session, topic: Topic, spans: list[list[int]], names: Sequence[str]
@@ -436,11 +460,13 @@ class CopyRecords(NamedTuple):
 def _copy_plan(copy: RecordCopy, count: int | None, lines: Sequence[str]) -> Plan:
     """Return the plan of the copy's step. `count`: the records, if they were counted."""
     resource, reason = copy_resource(copy), copy["repeats_because"]
+    repeating = f"after an interruption no record is lost, but some may repeat: {reason}"
     return Plan(
         f"copy records {route_text(copy)}",
         (Change(resource, None, {BY_STEP: True}),),
         (Step(copy_records.name, copy_sentence(copy, count), copy, about=(resource,)),),
-        warnings=(f"after an interruption no record is lost, but some may repeat: {reason}",) if reason else (),
+        consequences=(warning("copies-may-repeat", repeating),) if reason else (),
+        allowed=frozenset([UNREADABLE] if copy.get("skips_unreadable") else []),
         wants=SnapshotRequest(tuple(copy["targets"])),
         summary=(*lines, *_summary(copy)),
     )

@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.listings.wording import counted, with_noun
 from logctl.client.names import legal
 from logctl.client.positions import TopicPartition
@@ -180,29 +181,40 @@ class MissingParts:
             if original := original_of(record):
                 self._originals.setdefault(origin.topic, original)
 
-    def warnings(self, targets: Collection[str], command: Callable[[RecordOrigin, int], str]) -> Iterator[str]:
+    def warnings(self, targets: Collection[str], command: Callable[[RecordOrigin, int], str]) -> Iterator[Consequence]:
         """Yield what the copies in these targets will lack. `command` returns the command that copies an original."""
         if count := sum(self._shared[name] for name in targets):
             examples = [self._originals[name] for name in sorted(targets) if name in self._originals]
             advice = f"; to copy an original instead, run for example `{command(*examples[0])}`" if examples else ""
             yield (
-                f"the original's headers and timestamp are missing in {counted(count, 'record')}, "
-                f"because a share group stores only key and value{advice}"
+                warning(
+                    "original-parts-missing",
+                    f"the original's headers and timestamp are missing in {counted(count, 'record')}, "
+                    f"because a share group stores only key and value{advice}",
+                )
             )
         if count := sum(self._undated[name] for name in targets):
             yield (
-                f"the original's timestamp is missing in {counted(count, 'record')}, "
-                "because Quarkus stores the time of the failure"
+                warning(
+                    "original-parts-missing",
+                    f"the original's timestamp is missing in {counted(count, 'record')}, "
+                    "because Quarkus stores the time of the failure",
+                )
             )
 
-    def doubts(self, source: str, targets: Collection[str], exists: Callable[[str], bool]) -> Iterator[str]:
+    def doubts(self, source: str, targets: Collection[str], exists: Callable[[str], bool]) -> Iterator[Consequence]:
         """Yield a warning if Spring's retry topics name other origins than the main topic of the dead-letter topic."""
         main = source.removesuffix(_RETRY_SUFFIX)
         others = sorted(name for name in targets if self._retried[name] and name != main)
         if others and main not in ("", source) and exists(main):
             count = counted(sum(self._retried[name] for name in others), "record")
             yield (
-                f"{count} will go to {with_noun('topic', others)}, but may have failed in topic {main}: Spring's retry "
-                "topics keep the first origin, also in headers that a listener has forwarded; such records need "
-                f"the target {main} and --drop-header 'kafka_*' --drop-header 'retry_topic-*' in place of --to-origin"
+                warning(
+                    "origin-doubtful",
+                    f"{count} will go to {with_noun('topic', others)}, but may have failed in topic {main}: Spring's "
+                    "retry topics keep the first origin, also in headers that a listener has forwarded; such records "
+                    "need "
+                    f"the target {main} and --drop-header 'kafka_*' --drop-header 'retry_topic-*' in place of "
+                    "--to-origin",
+                )
             )

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import COPY_ACTION, EarlierCopy, RecordCopy
 from logctl.admin.copying.checks import existing_topics
@@ -97,7 +98,7 @@ def _earlier_copy(
     return copy if copy["spans"] else None
 
 
-def colleagues_warnings(session: Session, resource: Resource) -> Iterator[str]:
+def colleagues_warnings(session: Session, resource: Resource) -> Iterator[Consequence]:
     """Warn of the copies of this resource that began on other machines, the newest first. The shared journal has
     neither their offsets nor their filters, which can quote personal data."""
     plans = [
@@ -109,8 +110,11 @@ def colleagues_warnings(session: Session, resource: Resource) -> Iterator[str]:
     ]
     if plans:
         yield (
-            f"--skip-copied cannot leave out what was copied on other machines, by {with_noun('plan', plans)}; ask "
-            "which records were sent, and leave them out with a filter such as --search 'not key = KEY'"
+            warning(
+                "copied-elsewhere",
+                f"--skip-copied cannot leave out what was copied on other machines, by {with_noun('plan', plans)}; ask "
+                "which records were sent, and leave them out with a filter such as --search 'not key = KEY'",
+            )
         )
 
 

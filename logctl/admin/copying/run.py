@@ -17,12 +17,13 @@ from collections.abc import Generator, Iterator
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Event, Progressed, Remains, RunningAction, explained
 from logctl.admin.changes.snapshot import BY_STEP
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import (
     NAME_PREFIX,
+    UNREADABLE,
     EarlierCopy,
     RecordCopy,
     copy_command,
@@ -62,6 +63,8 @@ _REPEATS_HINT: Final = "add --allow-repeats to copy without transactions"
 
 
 def run_copy(session: Session, copy: RecordCopy) -> RunningAction:
+    if UNREADABLE in session.allowed:
+        copy = {**copy, "skips_unreadable": True}
     with source_session(session, copy["source_cluster"]) as source:
         try:
             return (yield from _CopyRun(session, source, copy).events())
@@ -311,7 +314,7 @@ class _CopyRun:
             message = (
                 f"{counted(progress.expired, 'offset')} of topic {name} had been deleted before the copy read them"
             )
-            yield Remains(warning("records-not-copied", message, topic=name, offsets=progress.expired), fails=True)
+            yield self._unmet(warning("records-not-copied", message, topic=name, offsets=progress.expired))
         if progress.skipped:
             message = f"skipped {counted(len(progress.skipped), 'refused record')} of topic {name}"
             advice = skipped_advice(self._session, self._copy, progress.skipped)
@@ -319,13 +322,14 @@ class _CopyRun:
         if progress.unexamined:
             message = UnexaminedRecords(progress.unexamined, progress.unexamined_examples).sentence()
             found = warning("records-not-examined", message, FORMAT_ADVICE, topic=name, records=progress.unexamined)
-            yield Remains(found, fails=True)
+            yield self._unmet(found)
         if progress.unrouted:
             message = f"left out {counted(progress.unrouted, 'record')} of topic {name} without a usable origin"
             advice = "to copy such records, select them and name a target"
-            yield Remains(
-                warning("records-without-origin", message, advice, topic=name, records=progress.unrouted), True
-            )
+            yield self._unmet(warning("records-without-origin", message, advice, topic=name, records=progress.unrouted))
+
+    def _unmet(self, consequence: Consequence) -> Remains:
+        return Remains(consequence, fails=consequence.kind not in self._session.allowed)
 
     def _sentence(self, earlier: int) -> str:
         copy = self._copy

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.checks import ABSENT_ORIGIN
 from logctl.admin.copying.original_writers import original_writers
@@ -46,6 +47,7 @@ class CopySelection:
         self.misses = Counter[int]()
         self.repeats = Counter[str]()
         """The selected records that earlier copies have brought, by the id of the plan."""
+        self._repeated_letters: dict[tuple[int, int], str] = {}
         self.missing = MissingParts()
         self._superseded: list[DeadLetter] = []
         self.late_corrections: list[DeadLetter] = []
@@ -75,14 +77,16 @@ class CopySelection:
             if stop == stable[place].end < held[place].end:
                 blocked.append(f"{place[1]} at offset {stop}")
         self.has_group_offsets = not committed.keys().isdisjoint(found)
-        self.warnings = [join_names(deleted)] if deleted else []
+        self.consequences = [warning("range-deleted", join_names(deleted))] if deleted else []
         if (remark := time_stop_remark(options.stop)) and any((found[one][1] or 0) < stable[one].end for one in found):
-            self.warnings.append(remark)
+            self.consequences.append(warning("range-ends-early", remark))
         if blocked:
             where = with_noun("partition", blocked)
-            self.warnings.append(f"an open transaction ends the copy of {where}; later records are not copied")
+            message = f"an open transaction ends the copy of {where}; later records are not copied"
+            self.consequences.append(warning("range-ends-early", message))
         if options.spans and not self.spans:
-            message = "; ".join([f"topic {topic} has no committed record at these offsets", *self.warnings])
+            reasons = (entry.message for entry in self.consequences)
+            message = "; ".join([f"topic {topic} has no committed record at these offsets", *reasons])
             command = Command(t"record offsets {topic}", on=source.target)
             raise OperationFailed(message, f"list the offsets with {command}")
 
@@ -125,6 +129,7 @@ class CopySelection:
                     self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
                 if finds_origins:
                     self._count_origins(number, kept)
+                    self._repeated_letters.update({(number, offset): repeats[offset] for offset in passed_repeats})
                     self._note_letters(letters, copied, number, records, {record.offset for record in kept})
                 # The spans include the unexamined records, so that the copy counts them.
                 taken = {record.offset for record in kept} | {offset for offset, _ in passed_doubts} | {*passed_repeats}
@@ -207,6 +212,11 @@ class CopySelection:
         letters = self.superseded_letters()
         self.origins.subtract(letter.origin for letter in letters)
         return [[letter.partition, letter.offset] for letter in letters]
+
+    def repeats_without_superseded(self) -> Counter[str]:
+        """Return `repeats` without the superseded dead letters."""
+        plans = (self._repeated_letters.get((letter.partition, letter.offset)) for letter in self.superseded_letters())
+        return self.repeats - Counter(filter(None, plans))
 
     def forget_superseded(self, places: Iterable[Sequence[int]]) -> None:
         """Forget the superseded dead letters that a plan already leaves out, by partition and offset."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import warning
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, list_groups
-from logctl.admin.groups.operations import DeleteGroups
+from logctl.admin.groups.operations import DeleteGroups, kept_groups
 from logctl.admin.groups.self_assigned import still_committing
-from logctl.admin.listings.wording import join_names
 from logctl.common.advice import Command
 from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_listed, require_matches
@@ -67,9 +67,9 @@ class DeleteChosen(NamedTuple):
             return self._of_idle(session, self.idle_s)
         names = self.chosen.find(session, if_exists=self.if_exists)
         running = still_committing(session, names) if self.chosen.every else {}
-        kept = (f"groups in which a client still commits are not deleted: {join_names(running)}",) if running else ()
+        kept = (kept_groups("in which a client still commits", running),) if running else ()
         names = tuple(name for name in names if name not in running)
-        return DeleteGroups(names, self.if_exists, skip_live=self.chosen.every, warnings=kept).resolve(session)
+        return DeleteGroups(names, self.if_exists, skip_live=self.chosen.every, consequences=kept).resolve(session)
 
     def _of_idle(self, session: Session, idle_s: float) -> DeleteGroups:
         from logctl.admin.groups.idle_groups import idle_groups
@@ -84,8 +84,8 @@ class DeleteChosen(NamedTuple):
         if unknown and not idle:
             raise next(iter(unknown.values()))
         selected = (*(group.name for group in idle), *(name for name in names if name not in groups))
-        warnings = [f"groups that could not be checked are not deleted: {join_names(unknown)}"] if unknown else []
-        warnings += search.omissions
+        warnings = [kept_groups("that could not be checked", unknown)] if unknown else []
+        warnings += (warning("groups-not-deleted", sentence) for sentence in search.omissions)
         if active := [name for name in self.chosen.names if name not in (*selected, *unknown, *of_services)]:
-            warnings.append(f"groups that are not idle are not deleted: {join_names(active)}")
-        return DeleteGroups(selected, self.if_exists, tuple(groups), skip_live=True, warnings=tuple(warnings))
+            warnings.append(kept_groups("that are not idle", active))
+        return DeleteGroups(selected, self.if_exists, tuple(groups), skip_live=True, consequences=tuple(warnings))

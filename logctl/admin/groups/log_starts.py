@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import set_offsets
@@ -33,17 +34,17 @@ def with_readable_offsets(plan: Plan, session: Session) -> Plan:
     return plan._replace(
         steps=tuple(_raised_step(step, raised) for step in plan.steps),
         changes=tuple(_raised_change(change, raised) for change in plan.changes),
-        warnings=(*plan.warnings, *warnings),
-    )
+    ).with_consequences(warnings)
 
 
 def _offsets(step: Step) -> dict[TopicPartition, int]:
     return {(topic, number): offset for topic, number, offset in step.arguments["offsets"] if offset is not None}
 
 
-def _warning(group: str, earlier: Mapping[TopicPartition, int], starts: Mapping[TopicPartition, int]) -> str:
+def _warning(group: str, earlier: Mapping[TopicPartition, int], starts: Mapping[TopicPartition, int]) -> Consequence:
     moves = join_names(f"{place_text(at)} at {start} instead of {earlier[at]}" for at, start in starts.items())
-    return f"the records at the earlier offsets of group {group} are deleted, so it resumes at the log start: {moves}"
+    message = f"the records at the earlier offsets of group {group} are deleted, so it resumes at the log start"
+    return warning("resumes-at-log-start", f"{message}: {moves}", group=group)
 
 
 def _raised_step(step: Step, raised: Mapping[str, Mapping[TopicPartition, int]]) -> Step:

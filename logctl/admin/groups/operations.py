@@ -6,9 +6,10 @@ empty group, and its refusal names the members.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
@@ -166,13 +167,14 @@ class CloneOffsets(NamedTuple):
         new = {at: offset for at, offset in held.items() if current.get(at) != offset or key(at) in differing}
         if not new:
             note = f"group {self.target} already has the committed offsets of {self.source}"
-            return Plan(title, notes=(note,), warnings=warnings)
+            return Plan(title, notes=(note,), consequences=warnings)
         sentence = f"set group {self.target} to the offsets of group {self.source}: {moves_text(current, new)}"
         change, step = plan_offset_change(self.target, target, new, sentence, source)
         if is_live(source):
-            warnings += (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
+            message = f"group {self.source} is {source['state']}: its offsets may advance after they are copied"
+            warnings += (warning("source-group-running", message, group=self.source),)
         wants = SnapshotRequest(resources=(group_resource(self.target),))
-        return Plan(title, changes=(change,), steps=(step,), warnings=warnings, wants=wants)
+        return Plan(title, changes=(change,), steps=(step,), consequences=warnings, wants=wants)
 
 
 # -- forgetting --------------------------------------------------------------------------------------------------------
@@ -221,7 +223,7 @@ class DeleteOffsets(NamedTuple):
         notes = tuple(self._absent(current))
         if not gone:
             notes = notes or (f"group {self.group} has no committed offsets{' in matching topics' * bool(current)}",)
-            return Plan(title, notes=notes, warnings=warnings)
+            return Plan(title, notes=notes, consequences=warnings)
         kind = state["type"]
         if kind == SHARE:
             self._check_whole_topics(current, gone)
@@ -241,7 +243,7 @@ class DeleteOffsets(NamedTuple):
             _arguments(self.group, kind, dict.fromkeys(gone)), about=(resource,),
             undo=None if kind == SHARE else undo,
         )  # fmt: skip
-        return Plan(title, changes=(change,), steps=(step,), notes=notes, warnings=warnings, wants=self.wants())
+        return Plan(title, changes=(change,), steps=(step,), notes=notes, consequences=warnings, wants=self.wants())
 
     def _includes(self, at: TopicPartition) -> bool:
         return not (self.scope or self.patterns) or any(
@@ -273,13 +275,13 @@ class DeleteOffsets(NamedTuple):
 class DeleteGroups(NamedTuple):
     """Delete groups with their positions. With `if_exists` those that do not exist are no mistake. `existing`: the
     groups there are, for suggestions. `skip_live`: groups with members are kept with a warning, instead of refused.
-    `warnings`: about groups that the selection has left out."""
+    `consequences`: about groups that the selection has left out."""
 
     names: tuple[str, ...]
     if_exists: bool = False
     existing: tuple[str, ...] = ()
     skip_live: bool = False
-    warnings: tuple[str, ...] = ()
+    consequences: tuple[Consequence, ...] = ()
 
     def check(self) -> None:
         """Accept any group name."""
@@ -294,7 +296,7 @@ class DeleteGroups(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         live = [name for name in self.names if self.skip_live and is_live(state_of_group(snapshot, name))]
         names = [name for name in self.names if name not in live]
-        kept = (f"groups with members are not deleted: {join_names(live, _NAMED)}",) if live else ()
+        kept = (kept_groups("with members", live),) if live else ()
         title = "delete " + (f"group {names[0]}" if len(names) == 1 else f"{len(names)} groups")
         changes, steps = [], []
         notes = ["no group can be deleted"] if self.skip_live and not names else []
@@ -315,9 +317,16 @@ class DeleteGroups(NamedTuple):
             changes=tuple(changes),
             steps=tuple(steps),
             notes=tuple(notes),
-            warnings=(*self.warnings, *kept),
+            consequences=(*self.consequences, *kept),
             wants=self.wants(),
         )
+
+
+def kept_groups(which: str, names: Collection[str]) -> Consequence:
+    """Return the warning that a deletion leaves these groups out. `which` describes them."""
+    return warning(
+        "groups-not-deleted", f"groups {which} are not deleted: {join_names(names, _NAMED)}", groups=[*names]
+    )
 
 
 def _deletion(name: str, state: Mapping[str, Any]) -> Step:

@@ -7,8 +7,8 @@ offset of each partition, and, for a reset to a time, the offset that the time m
 before planning, by `prepare`; given these, the plan is a pure function, and a plan in a file holds plain offsets.
 
 An offset outside of its partition is brought back to the nearest end of it, with a warning. A time after the last
-record means the end. Where a group has no position, `current` means the end, and a shift cannot be determined: an
-error.
+record means the end. An offset beyond the end, or a future time, is harm if the group then skips unread records. Where
+a group has no position, `current` means the end, and a shift cannot be determined: an error.
 """
 
 from __future__ import annotations
@@ -16,12 +16,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from enum import Enum
 from types import MappingProxyType
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.groups import unknown_group
+from logctl.admin.groups.misspelling import is_misspelling
 from logctl.admin.groups.operations import (
     group_resource,
     is_live,
@@ -45,6 +47,9 @@ from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.times import seconds_hint
 from logctl.wire import errors
+
+_OFFSET_RAISED: Final = "offset-raised"
+_OFFSET_LOWERED: Final = "offset-lowered"
 
 
 class ResetTo(Enum):
@@ -83,7 +88,7 @@ class ResetGroups(NamedTuple):
     existing: tuple[str, ...] = ()
     remove_members: bool = False
     pending: frozenset[tuple[str, TopicPartition]] = frozenset()
-    warnings: tuple[str, ...] = ()
+    consequences: tuple[Consequence, ...] = ()
     matched: Mapping[str, Sequence[TopicPartition]] = MappingProxyType({})
     filled: Sequence[TopicPartition] = ()
 
@@ -99,11 +104,16 @@ class ResetGroups(NamedTuple):
         title = "reset " + (f"group {self.names[0]}" if len(self.names) == 1 else f"{len(self.names)} groups")
         changes: list[Change] = []
         steps: list[Step] = []
-        notes, warnings = [], list(self.warnings)
+        notes, warnings = [], list(self.consequences)
         for name in self.names:
             state = state_of_group(snapshot, name)
             if name in self.matched and not (self.matched[name] or self.places):
-                warnings.append(f"group {name} has no committed offsets in matching topics; the group is skipped")
+                warnings.append(
+                    warning(
+                        "groups-not-reset",
+                        f"group {name} has no committed offsets in matching topics; the group is skipped",
+                    )
+                )
                 continue
             if state is not None and is_live(state) and not self.remove_members:
                 refused = live_group(name, state)
@@ -112,7 +122,7 @@ class ResetGroups(NamedTuple):
                         f"add --remove-members to reset a running group, or to preview that; or {refused.hint}"
                     )
                     raise refused
-                warnings.append(f"{refused.message}; the group is skipped")
+                warnings.append(warning("groups-not-reset", f"{refused.message}; the group is skipped"))
                 continue
             wanted, doubts = self.wanted(name, state)
             warnings += doubts
@@ -124,8 +134,7 @@ class ResetGroups(NamedTuple):
                 notes.append(f"group {name} is already at the requested offsets")
                 continue
             if state is None:
-                hint = unknown_group(name, self.existing).hint if near_names(name, self.existing) else ""
-                warnings.append(f"group {name} does not exist and will be created" + (f"; {hint}" if hint else ""))
+                warnings.append(self._creation_warning(name))
             change, step = plan_offset_change(
                 name, state, new, f"reset the offsets of group {name}: {moves_text(current, new)}"
             )
@@ -139,40 +148,51 @@ class ResetGroups(NamedTuple):
             changes=tuple(changes),
             steps=tuple(steps),
             notes=tuple(notes),
-            warnings=tuple(warnings),
+            consequences=tuple(warnings),
             wants=wants,
         )
 
-    def wanted(self, name: str, state: State) -> tuple[dict[TopicPartition, int], list[str]]:
+    def wanted(self, name: str, state: State) -> tuple[dict[TopicPartition, int], list[Consequence]]:
         """Return the group's target offset in every selected partition, and warnings where the request cannot be
         met."""
         current = positions(state)
         offsets: dict[TopicPartition, int] = {}
-        doubts: list[str] = []
+        doubts: list[Consequence] = []
         for at in self._places(name, state, current):
             if at not in self.held:
                 doubts.append(
-                    f"partition {place_text(at)} no longer exists: the committed offset of group {name} is not changed"
+                    warning(
+                        "partition-gone",
+                        f"partition {place_text(at)} no longer exists: the committed offset of group {name} is not "
+                        "changed",
+                    )
                 )
                 continue
-            offsets[at] = self._within(at, self._asked(name, at, current), doubts)
+            offsets[at] = self._within(name, at, current, doubts)
         if self.target.to is ResetTo.TIME and self.target.value > now_ms() + CLOCK_SKEW_MS:
-            doubts.append(f"the time is in the future, so group {name} skips the records that it has not read yet")
+            doubts.append(_future_warning(name, sum(self._unread(at, current) for at in offsets)))
         if pending := [place_text(at) for at in offsets if (name, at) in self.pending]:
             doubts.append(
-                f"an open transaction has pending offsets of group {name} in {', '.join(pending)}, and its commit may "
-                f"undo the reset: wait until the transaction has ended, or end it with {Command('txn terminate')}"
+                warning(
+                    "offsets-pending",
+                    f"an open transaction has pending offsets of group {name} in {', '.join(pending)}, and its commit "
+                    "may undo the reset: wait until the transaction has ended, or end it with "
+                    f"{Command('txn terminate')}",
+                )
             )
         return offsets, [*doubts, *self._left_out_warnings(name, current)]
 
-    def _left_out_warnings(self, name: str, current: Mapping[TopicPartition, int]) -> Iterator[str]:
+    def _left_out_warnings(self, name: str, current: Mapping[TopicPartition, int]) -> Iterator[Consequence]:
         """Yield a warning if partitions with records stay without an offset in the topics of the group."""
         topics = by_topic(current)
         if left_out := [at for at in self.filled if at[0] in topics and at not in current]:
             options = " ".join(f"--topic {topic}" for topic in by_topic(left_out))
             yield (
-                f"group {name} has no offset in {join_names([*map(place_text, left_out)])}, so the reset leaves these "
-                f"partitions to the consumers' auto.offset.reset; to include them, name the topic: {options}"
+                warning(
+                    "partitions-not-reset",
+                    f"group {name} has no offset in {join_names([*map(place_text, left_out)])}, so the reset leaves "
+                    f"these partitions to the consumers' auto.offset.reset; to include them, name the topic: {options}",
+                )
             )
 
     def _places(self, name: str, state: State, current: Mapping[TopicPartition, int]) -> Sequence[TopicPartition]:
@@ -205,22 +225,47 @@ class ResetGroups(NamedTuple):
                     raise OperationFailed(sentence, "use --to-earliest or --to-latest instead of --shift-by")
                 return current[at] + value
 
-    def _within(self, at: TopicPartition, offset: int, doubts: list[str]) -> int:
+    def _unread(self, at: TopicPartition, current: Mapping[TopicPartition, int]) -> int:
+        """Return the offsets between the group's position and the end; none without a position."""
         held = self.held[at]
-        if offset < held.first:
-            doubts.append(
-                f"partition {place_text(at)} begins at offset {held.first}: resetting the group to {held.first}, "
-                f"not the requested {offset}"
-            )
-            return held.first
-        if offset > held.end:
-            hint = seconds_hint(offset, "--to-datetime ") if self.target.to is ResetTo.OFFSET else ""
-            doubts.append(
-                f"partition {place_text(at)} ends at offset {held.end}: resetting the group to {held.end}, "
-                f"not the requested {offset}{hint and f'; {hint}'}"
-            )
-            return held.end
+        return max(0, held.end - max(current.get(at, held.end), held.first))
+
+    def _within(
+        self, name: str, at: TopicPartition, current: Mapping[TopicPartition, int], doubts: list[Consequence]
+    ) -> int:
+        """Return the partition's offset that is nearest to the requested offset, and add a warning if they differ."""
+        held, asked = self.held[at], self._asked(name, at, current)
+        offset = min(max(asked, held.first), held.end)
+        if offset == asked:
+            return offset
+        edge = f"partition {place_text(at)} {'begins' if asked < offset else 'ends'} at offset {offset}"
+        fields: dict[str, Any] = {"topic": at[0], "partition": at[1], "offset": offset, "requested": asked}
+        hint = seconds_hint(asked, "--to-datetime ") if self.target.to is ResetTo.OFFSET and asked > offset else ""
+        if asked > offset and self.target.to is not ResetTo.SHIFT and (unread := self._unread(at, current)):
+            skipped = counted(unread, "unread record")
+            message = f"{edge}, before the requested {asked}, so group {name} skips up to {skipped}"
+            advice = hint or "name an offset that the partition has, or skip all records with --to-latest"
+            doubts.append(warning("offset-beyond-end", message, advice, unread=unread, **fields))
+        else:
+            message = f"{edge}: resetting the group to {offset}, not the requested {asked}"
+            kind = _OFFSET_RAISED if asked < offset else _OFFSET_LOWERED
+            doubts.append(warning(kind, message, hint, **fields))
         return offset
+
+    def _creation_warning(self, name: str) -> Consequence:
+        message = f"group {name} does not exist and will be created"
+        if meant := [other for other in self.existing if is_misspelling(name, other)]:
+            return warning("group-misspelt", message, f"did you mean the group {' or '.join(meant)}?", group=name)
+        hint = unknown_group(name, self.existing).hint if near_names(name, self.existing) else ""
+        return warning("group-created", message, hint, group=name)
+
+
+def _future_warning(name: str, unread: int) -> Consequence:
+    if not unread:
+        return warning("time-after-records", f"the time is in the future, so group {name} is set to the end")
+    message = f"the time is in the future, so group {name} skips up to {counted(unread, 'unread record')}"
+    advice = "correct the time, or skip all records with --to-latest"
+    return warning("time-in-future", message, advice, group=name, unread=unread)
 
 
 def with_removal(change: Change, step: Step, state: Mapping[str, Any]) -> tuple[Change, Step]:

@@ -6,7 +6,8 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
-from logctl.admin.changes.brief_warnings import merged_by_partition
+from logctl.admin.changes.brief_warnings import merged_by_kind
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
@@ -64,9 +65,12 @@ class ResetRequest(NamedTuple):
         if self.wait:
             wait_until_empty(session, names)
         filed: Mapping[str, Mapping[TopicPartition, int]] = {}
-        warnings: list[str] = []
+        warnings: list[Consequence] = []
         if self.file is not None:
-            filed = self._selected(read_offsets_file(self.file, names, warnings.append), warnings)
+            omissions: list[str] = []
+            whole_file = read_offsets_file(self.file, names, omissions.append)
+            warnings += (warning("offsets-not-in-file", sentence) for sentence in omissions)
+            filed = self._selected(whole_file, warnings)
             names = tuple(filed)
         matched = self._matched_offsets(session, names, warnings) if self.patterns and self.file is None else {}
         if self.target.to is ResetTo.TIME:
@@ -74,10 +78,10 @@ class ResetRequest(NamedTuple):
         scope = ResetScope(names, self.topics, skip_live=self.chosen.every, matched=matched)
         reset = prepare(session.cluster, scope, self.target, filed, session.deadline)
         existing = group_names(session.cluster, session.deadline)
-        return reset._replace(existing=existing, remove_members=self.remove_members, warnings=tuple(warnings))
+        return reset._replace(existing=existing, remove_members=self.remove_members, consequences=tuple(warnings))
 
     def _matched_offsets(
-        self, session: Session, names: tuple[str, ...], warnings: list[str]
+        self, session: Session, names: tuple[str, ...], warnings: list[Consequence]
     ) -> dict[str, list[TopicPartition]]:
         """Return the partitions of matching topics in which each group has an offset."""
         seen = group_states(session.cluster, names, session.deadline)
@@ -90,15 +94,15 @@ class ResetRequest(NamedTuple):
         return {name: [at for at in held if at[0] in topics] for name, held in offsets.items()}
 
     def _matching(
-        self, offsets: Mapping[str, Mapping[TopicPartition, int]], owner: str, warnings: list[str]
+        self, offsets: Mapping[str, Mapping[TopicPartition, int]], owner: str, warnings: list[Consequence]
     ) -> set[str]:
         topics = {topic for held in offsets.values() for topic, _ in held}
         matched = match_topics(self.patterns, topics, missing_ok=bool(self.topics), owner=owner)
-        warnings.extend(entry.sentence for entry in matched.consequences)
+        warnings.extend(matched.consequences)
         return set(matched.names)
 
     def _selected(
-        self, filed: dict[str, dict[TopicPartition, int]], warnings: list[str]
+        self, filed: dict[str, dict[TopicPartition, int]], warnings: list[Consequence]
     ) -> dict[str, dict[TopicPartition, int]]:
         """Return the file's offsets in the selected partitions. Raises UsageError if the file has none there."""
         if self.topics is None:
@@ -120,7 +124,11 @@ class ResetRequest(NamedTuple):
         named = ((topic, number) for topic in numbers for number in numbers[topic] or ())
         absent += [f"partition {place_text(partition)}" for partition in named if partition not in found]
         if absent:
-            warnings.append(f"not reset, because the file has no selected offset: {join_names(absent)}")
+            warnings.append(
+                warning(
+                    "offsets-not-in-file", f"not reset, because the file has no selected offset: {join_names(absent)}"
+                )
+            )
         return selected
 
 
@@ -190,6 +198,6 @@ def positions_text(reset: ResetGroups, session: Session) -> str:
     wanted = {}
     for name in reset.names:
         wanted[name], doubts = reset.wanted(name, state_of_group(snapshot, name))
-        for doubt in merged_by_partition(doubts):
-            session.front_end.warn(doubt)
+        for doubt in merged_by_kind(doubts):
+            session.front_end.warn(doubt.sentence)
     return write_positions(wanted)

@@ -31,7 +31,6 @@ from logctl.admin.listings.units import iso_time
 from logctl.admin.records import foreign_dumps
 from logctl.admin.records.number_headers import readable_headers
 from logctl.admin.records.numbers import NUMBER_FORMATS, number_bytes
-from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.wire.records import NO_TIMESTAMP, Headers, NewRecord, Record, RecordRun
 
@@ -335,9 +334,7 @@ def _document_bytes(document: Any, encoding: str, subject: str) -> ExactBytes:
     from logctl.admin.records.document_formats import DISPLAY, document_bytes
 
     if encoding == DISPLAY:
-        hint = (
-            f"export the stored bytes with --key-format base64 --value-format base64, or use {Command('record copy')}"
-        )
+        hint = "export the stored bytes with --key-format base64 --value-format base64, or use `record copy`"
         raise UsageError(f"{subject} was decoded for display, and its stored bytes cannot be made from it", hint)
     try:
         return ExactBytes(document_bytes(json_of(document), encoding))

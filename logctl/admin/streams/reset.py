@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -88,11 +89,18 @@ class ApplicationResetRequest(NamedTuple):
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
         if left := [topic for topic in application.inputs if topic not in (*inputs, *self.intermediate)]:
             warnings.append(
-                f"the committed offsets of these Kafka Streams input topics are not reset: {join_names(left, _NAMED)}"
+                warning(
+                    "inputs-not-reset",
+                    "the committed offsets of these Kafka Streams input topics are not reset: "
+                    f"{join_names(left, _NAMED)}",
+                )
             )
         if application.group is not None and application.group.kind == STREAMS:
             warnings.append(
-                f"the reset keeps the topology of streams group {self.name}; {topology_change_advice(self.name)}"
+                warning(
+                    "topology-kept",
+                    f"the reset keeps the topology of streams group {self.name}; {topology_change_advice(self.name)}",
+                )
             )
         if self.target.to is ResetTo.TIME:
             session.front_end.note(time_reading(self.target.value))
@@ -127,7 +135,7 @@ def _scope(name: str, topics: Iterable[str]) -> ResetScope:
 
 def choose_topics(
     application: StreamsApplication, selected: Sequence[str], kept: Sequence[str], user_topics: Collection[str]
-) -> tuple[list[str], list[str]]:
+) -> tuple[list[str], list[Consequence]]:
     """The topics to delete, and warnings about those that stay. `user_topics`: named as input or intermediate topics.
     Raises for a selection that is no internal topic of the application, and for an undecided doubt."""
     internal = [topic for topic in application.internal if topic not in user_topics]
@@ -137,31 +145,43 @@ def choose_topics(
         for finding in checked_patterns(patterns, topics, "topic", option):
             if finding.is_unmatched:  # a misspelt --keep-topic would protect nothing
                 raise _not_internal(application, option, finding.pattern)
-            warnings.append(finding.sentence)
+            warnings.append(warning("pattern-suspect", finding.sentence))
     spared = matching(internal, kept)
     deleted = [topic for topic in (matching(internal, selected) if selected else internal) if topic not in spared]
     doubted = [topic for topic in deleted if application.internal[topic].doubt]
     if doubted and not selected:
         raise _undecided(application, doubted)
     warnings += [
-        f"topic {topic} is selected for deletion, although {application.internal[topic].doubt}"
+        warning(
+            "internal-topic-doubted",
+            f"topic {topic} is selected for deletion, although {application.internal[topic].doubt}",
+        )
         for topic in doubted[:_NAMED]
     ]
     if len(doubted) > _NAMED:
         warnings.append(
-            f"in all, {len(doubted)} topics selected for deletion may not belong to "
-            f"Kafka Streams application {application.name}"
+            warning(
+                "internal-topic-doubted",
+                f"in all, {len(doubted)} topics selected for deletion may not belong to "
+                f"Kafka Streams application {application.name}",
+            )
         )
     if left := [topic for topic in internal if topic not in deleted]:
         warnings.append(
-            f"the reset keeps these internal topics of Kafka Streams application {application.name}: "
-            f"{join_names(left, _NAMED)}"
+            warning(
+                "internal-topics-kept",
+                f"the reset keeps these internal topics of Kafka Streams application {application.name}: "
+                f"{join_names(left, _NAMED)}",
+            )
         )
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
         warnings.append(
-            f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: "
-            f"{join_names(topics, _NAMED)}"
+            warning(
+                "internal-topics-kept",
+                f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: "
+                f"{join_names(topics, _NAMED)}",
+            )
         )
     return deleted, warnings
 
@@ -200,7 +220,7 @@ class ResetApplication(NamedTuple):
     name: str
     resets: tuple[ResetGroups, ...]
     topics: tuple[str, ...]
-    warnings: tuple[str, ...] = ()
+    consequences: tuple[Consequence, ...] = ()
     force: bool = False
 
     def check(self) -> None:
@@ -215,7 +235,7 @@ class ResetApplication(NamedTuple):
         if state is not None and is_live(state) and not self.force:
             raise _running(self.name, state["members"])
         offsets: dict[TopicPartition, int] = {}
-        warnings = list(self.warnings)
+        warnings = list(self.consequences)
         for reset in self.resets:
             wanted, doubts = reset.wanted(self.name, state)
             offsets.update(wanted)
@@ -226,19 +246,25 @@ class ResetApplication(NamedTuple):
                 f"Kafka Streams application {self.name} is at the requested offsets "
                 "and has no internal topics to delete"
             )
-            return Plan(title, notes=(note,), warnings=tuple(warnings))
+            return Plan(title, notes=(note,), consequences=tuple(warnings))
         if is_live(state):
             warnings.append(
-                "a Kafka Streams instance that is still running will rejoin the group, and then fail or compute wrong "
-                "results"
+                warning(
+                    "instances-rejoin",
+                    "a Kafka Streams instance that is still running will rejoin the group, and then fail or compute "
+                    "wrong results",
+                )
             )
         warnings.append(
-            "before the application starts again, delete the local state of every instance: remove the folder "
-            f"{self.name} in its state.dir, or call KafkaStreams.cleanUp()"
+            warning(
+                "local-state-stays",
+                "before the application starts again, delete the local state of every instance: remove the folder "
+                f"{self.name} in its state.dir, or call KafkaStreams.cleanUp()",
+            )
         )
         change, commit = self._commit(state, offsets)
         steps = (commit, *(step._replace(about=(*step.about, change.resource)) for step in deletions.steps))
-        return Plan(title, (change, *deletions.changes), steps, warnings=tuple(warnings), wants=self.wants())
+        return Plan(title, (change, *deletions.changes), steps, consequences=tuple(warnings), wants=self.wants())
 
     def _commit(self, state: State, offsets: Mapping[TopicPartition, int]) -> tuple[Change, Step]:
         """The group must still be empty afterwards, or a resumed plan would delete topics of a running application."""

@@ -17,6 +17,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.effect import always, on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -38,7 +39,7 @@ from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.advice import Command
-from logctl.common.errors import AccessDenied, LogctlError, NotFound, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, NotFound, OperationFailed, UsageError
 from logctl.wire import errors
 
 _OPEN_NAME: Final = re.compile(r"(.+)-(\d+)@(\d+)")
@@ -96,7 +97,6 @@ class AbortHanging(NamedTuple):
         if before is None:
             note = f"no transaction that begins at offset {self.start_offset} is open in {where}"
             return Plan(title, notes=(note,), wants=self.wants())
-        warnings = self._judge(before)
         arguments: AbortArguments = {
             "topic": self.topic,
             "partition": self.partition,
@@ -108,10 +108,11 @@ class AbortHanging(NamedTuple):
         producer = f"producer {before['producer_id']}, epoch {before['producer_epoch']}"
         step = Step(abort.name, f"{title} ({producer})", arguments, about=(self.resource,))
         change = Change(self.resource, before, None)
-        return Plan(title, (change,), (step,), warnings=warnings, wants=self.wants())
+        plan = Plan(title, (change,), (step,), consequences=self._harms(before), wants=self.wants())
+        return plan.allowing("transaction-running", "transaction-hidden") if self.forced else plan
 
-    def _judge(self, before: Mapping[str, Any]) -> tuple[str, ...]:
-        """What to warn of. Raises OperationFailed for a transaction that does not hang."""
+    def _harms(self, before: Mapping[str, Any]) -> tuple[Consequence, ...]:
+        """Return the harm of the abort, unless the transaction is known to hang."""
         loss = (
             f"if the transaction is aborted in partition {self.partition} of topic {self.topic} and its producer "
             "then commits it, its records in that partition are lost"
@@ -121,23 +122,15 @@ class AbortHanging(NamedTuple):
                 "the transaction's producer may be running; logctl cannot check, because the current user is not "
                 "authorized to describe all transactional ids"
             )
-            if not self.forced:
-                raise AccessDenied(
-                    doubt,
-                    "ask an administrator for the Describe permission on all transactional ids (*), "
-                    "or add --force to abort the transaction anyway",
-                )
-            return (f"{doubt}; {loss}",)
+            advice = "ask an administrator for the Describe permission on all transactional ids (*)"
+            return (warning("transaction-hidden", f"{doubt}; {loss}", advice),)
         if before["held_by"] is None:
             return ()
         known = f"the coordinator reports that transactional id {before['held_by']} is in state {before['held_state']}"
-        if not self.forced:
-            raise OperationFailed(
-                f"the transaction is not hanging: {known}, and will end the transaction at its timeout",
-                f"run {Command(t'txn terminate {before["held_by"]}')} to end the transaction now, or add --force to "
-                "`txn abort` to abort it in this partition only",
-            )
-        return (f"{known}; {loss}",)
+        message = f"the transaction is not hanging: {known}, and will end the transaction at its timeout; {loss}"
+        end = Command(t"txn terminate {before['held_by']}")
+        advice = f"run {end} to end the transaction now in all its partitions"
+        return (warning("transaction-running", message, advice, transactional_id=before["held_by"]),)
 
 
 def observe_open(session: Session, names: tuple[str, ...]) -> ObservedStates:

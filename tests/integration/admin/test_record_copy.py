@@ -31,6 +31,7 @@ from logctl.client.producing.transaction_requests import VERSION_1
 from logctl.common.errors import LogctlError
 
 NUMBERS = itertools.count()
+HARMS = "copies-expire,newer-values-replaced,key-order-lost,keys-misplaced,foreign-schema-ids"
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "false",
@@ -63,7 +64,8 @@ class Site:
         return self(f"record copy {words} --dry-run -o json").json
 
     def consequences(self, words):
-        return {entry["kind"]: entry["fields"] for entry in self.preview(words).get("consequences", ())}
+        preview = self.preview(f"{words} --allow {HARMS}")
+        return {entry["kind"]: entry["fields"] for entry in preview.get("consequences", ())}
 
 
 @pytest.fixture(scope="module")
@@ -179,7 +181,7 @@ def test_refusals_in_several_partitions_with_the_older_transaction_protocol(site
     monkeypatch.setattr(run, "_COMMIT_S", 0)
     records = [record._replace(timestamp=int(row in (90, 121, 150))) for row, record in enumerate(numbered(200, 3))]
     source, target = site.topic(records, 3), site.topic((), 2, "message.timestamp.before.max.ms=1d")
-    site(line := f"record copy {source} {target} --rate 400 -y", 1)
+    site(line := f"record copy {source} {target} --rate 400 --allow copies-expire -y", 1)
     site(f"{line} --timestamps now")
     assert site.values(target) == list(range(200))
 
@@ -224,11 +226,11 @@ def test_the_preview_names_readers_replaced_values_and_expiring_copies(site):
     short = site.topic(config="retention.ms=1h")
     compacted = site.topic([Stored(0, b"a", b"new"), Stored(0, b"b", b"old")], config="cleanup.policy=compact")
     site(f"record consume {compacted} --group reader")
-    assert "copies-expire" in site.consequences(f"{source} {short}")
+    assert "--allow copies-expire" in site(f"record copy {source} {short} -y", 5).err
     assert "copies-expire" not in site.consequences(f"{source} {short} --timestamps now")
     found = site.consequences(f"{source} {compacted}")
     assert (found["newer-values-replaced"]["keys"], found["copies-read"]["groups"]) == (1, ["reader"])
-    assert site.preview(f"{source} {compacted}")["steps"][0]["risk"] == "destructive"
+    assert site.preview(f"{source} {compacted} --allow newer-values-replaced")["steps"][0]["risk"] == "destructive"
     site(f"record copy {source} {short} --timestamps now -y")
     assert site.read(short)[0].timestamp >= site.read(compacted)[0].timestamp
     site(f"record copy {source} __consumer_offsets -y", 5)
@@ -252,8 +254,10 @@ def test_a_user_with_few_rights_is_told_which_guarantee_remains(site, node, monk
     site(f"record copy {words} --to 2 -y")
     site(f"{grant} write --transactional-id logctl-copy- --pattern prefixed")
     site(f"{grant} read --group logctl-copy- --pattern prefixed")
-    assert site.preview(f"{words} --from 2")["warnings"] == [unchecked]
-    site(f"record copy {words} --from 2 -y")
+    assert "--allow target-unchecked" in site(f"record copy {words} --from 2 -y", 5).err
+    [unchecked] = site.preview(f"{words} --from 2 --allow target-unchecked")["warnings"]
+    assert "DescribeConfigs" in unchecked
+    site(f"record copy {words} --from 2 --allow target-unchecked -y")
     assert site.values(target) == list(range(5))
 
 
@@ -270,9 +274,9 @@ def test_a_copy_to_another_cluster_loses_nothing_and_warns_of_schema_ids(site, t
         assert set(other.values(source)) == set(range(30))
         words = f"{framed} {framed} --from-context prod --create"
         theirs.register("orders-value", avro_record("id"))
-        assert "foreign-schema-ids" in other.consequences(words)
+        assert "schema-ids-uncompared" in other.consequences(words)
         words += f" -X schema.registry.url={ours.url}"
-        assert "foreign-schema-ids" in other.consequences(words)
+        assert "--allow foreign-schema-ids" in other(f"record copy {words} -y", 5).err
         ours.register("orders-value", avro_record("id"))
         assert "foreign-schema-ids" not in other.consequences(words)
 
@@ -349,7 +353,7 @@ def run_hint(done, code=0):
     return followed
 
 
-@pytest.mark.parametrize("flags", ["", "--allow-repeats", "--group skipping"])
+@pytest.mark.parametrize("flags", ["", "--allow-repeats", "--group skipping --allow records-passed"])
 def test_the_hints_of_refusals_work_as_printed_and_repeat_no_record(site, flags):
     records = [Stored(row % 2, None, (b"%d" % row).zfill(900 * (row in (4, 9)))) for row in range(10)]
     source, target = site.topic([*records, Stored(1, None, b"10")], 2), site.topic((), 2, "max.message.bytes=500")
@@ -376,17 +380,18 @@ def test_the_preview_warns_of_keys_that_meet_from_several_partitions(site, monke
     assert site.consequences(f"{grown} {target}")["key-order-lost"]["keys"] == moved
     assert "key-order-lost" not in site.consequences(f"{grown} {even}") | site.consequences(f"{even} {target}")
     monkeypatch.setattr(consequences, "_SAMPLED_RECORDS", 15)
-    assert "key-order-lost" in site.consequences(f"{grown} {target} -p 0 -p 1")
-    assert "key-order-lost" not in site.consequences(f"{even} {target}")
+    kinds = {"key-order-lost", "key-order-doubtful"}
+    assert kinds & site.consequences(f"{grown} {target} -p 0 -p 1").keys()
+    assert not kinds & site.consequences(f"{even} {target}").keys()
 
 
 def test_equal_partition_counts_follow_the_targets_partitioner_or_get_a_warning(site):
     source, alike = site.topic(placed(crc32, 3), 3), site.topic(placed(crc32, 3), 3)
     java = site.topic(placed(lambda key: murmur2(key) & 0x7FFFFFFF, 3, b"other"), 3)
-    assert "keys-misplaced" in site.consequences(f"{source} {site.topic(placed(len, 3), 3)}")
+    assert "keys-maybe-misplaced" in site.consequences(f"{source} {site.topic(placed(len, 3), 3)}")
     assert "keys-misplaced" in site.consequences(f"{source} {java} --partitioner crc32")
     for words in (alike, java, f"{java} --partitioner murmur2"):
-        assert "keys-misplaced" not in site.consequences(f"{source} {words}")
+        assert not {"keys-misplaced", "keys-maybe-misplaced"} & site.consequences(f"{source} {words}").keys()
 
 
 def test_a_created_target_keeps_records_as_the_source_does_unless_they_are_set_aside(site):
@@ -412,12 +417,12 @@ def test_a_resumed_copy_previews_and_counts_what_is_left(site, before_second_com
     assert "wait for the next run" in site(f"record copy {words} -y").err
 
 
-def test_the_result_has_the_count_and_a_repeated_copy_warns(site):
+def test_the_result_has_the_count_and_a_repeated_copy_is_refused(site):
     source, target = site.topic(numbered(5)), site.topic()
     with api.connect(site.address) as kafka:
         [result] = kafka.record.copy(source, target).apply(yes=True).document["changes"]
     assert result["now"]["records"] == 5
-    assert "already copied" in site.preview(f"{source} {target}")["warnings"][0]
+    assert "--allow records-repeated" in site(f"record copy {source} {target} -y", 5).err
     site(f"record copy {source} {target} --from 4 --to 3 -y", 2)
 
 

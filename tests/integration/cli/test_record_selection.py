@@ -144,14 +144,14 @@ def test_a_group_stops_before_an_unexamined_record(record, damaged):
     assert record(*command)[:2] == (0, "")
 
 
-def test_a_copy_stops_before_an_unexamined_record(record, damaged, target):
-    command = "copy", damaged, target, *SEARCH, "--group", damaged, "-y"
-    assert "nothing was copied" in record(*command, "-n", "5").err
-    for _ in range(2):
-        done = record(*command)
-        assert (done.code, "offset 2" in done.err, "--skip-unreadable" in done.err) == (1, True, True), done
-        assert record("consume", target, "-c").out == "1\n"
-    done = record(*command, "--skip-unreadable")
+@pytest.mark.parametrize("option", ["--skip-unreadable", "--allow=records-unreadable"])
+def test_a_copy_of_an_unexamined_record_is_refused(record, damaged, target, option):
+    command = "copy", damaged, target, *SEARCH, "--group", damaged, "--allow", "records-passed", "-y"
+    for limit in ((), ("-n", "5")):
+        done = record(*command, *limit)
+        assert (done.code, "offset 2" in done.err, "--skip-unreadable" in done.err) == (5, True, True), done
+        assert record("consume", target, "-c").out == "0\n"
+    done = record(*command, option)
     assert (done.code, "1 record could not be examined" in done.out + done.err) == (4, True), done
     assert record("consume", target).out.split() == [GERMAN, GERMAN]
 

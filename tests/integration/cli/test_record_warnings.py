@@ -109,10 +109,10 @@ def test_a_redrive_warns_after_the_origin_got_more_partitions(site):
     origin = site.topic([Stored(hashed % 3, key, b"old") for key, hashed in hashes.items()], 3)
     moved = next(key for key, hashed in hashes.items() if hashed % 3 != hashed % 6)
     line = f"record copy {site.topic([letter(origin, moved, hashes[moved] % 3)])} --to-origin"
-    assert "keys-misplaced" not in site(f"{line} --dry-run -o json").out
+    assert "misplaced" not in site(f"{line} --dry-run -o json").out
     site(f"topic alter {origin} --partitions 6 -y")
     preview = site(f"{line} --dry-run -o json").out
-    assert "keys-misplaced" in preview
+    assert "keys-maybe-misplaced" in preview
     site(f"{line} {re.search('give (--partitioner [a-z0-9]+)', preview)[1]} -y")
     assert [one.partition for one in read(site.address, origin) if one.value == b"again"] == [hashes[moved] % 6]
 

@@ -383,7 +383,7 @@ def test_a_member_that_died_is_removed(cluster: MatrixCluster, logctl: Logctl, g
     name = fresh("abandoned")
     dead_member(cluster.bootstrap, name, group.topic)
     refused = logctl("group", "reset", name, "--topic", group.topic, "--to-latest", "-y", code=1)
-    assert f"`logctl group remove-members {name} --all`" in refused.err
+    assert f"`logctl group remove-members {name} --all" in refused.err
     assert f"group {name} has no member desk" in logctl("group", "remove-members", name, "desk", "-y", code=1).err
     done = logctl("group", "remove-members", name, "by-hand", "-y")
     assert "removed member " in done.err

@@ -103,7 +103,8 @@ def test_an_open_transaction_is_listed_described_and_terminated(
         [open_one] = producers(logctl, topic, "--open")
         assert (open_one["producer_id"], open_one["start_offset"]) == (held["producer_id"], 0)
         _filters(logctl, name, held["producer_id"])
-        kept = logctl("txn", "abort", topic, "-p", "1", "--start-offset", "0", "-y", code=1)
+        kept = logctl("txn", "abort", topic, "-p", "1", "--start-offset", "0", "-y", code=5)
+        assert "--allow transaction-running" in kept.err
         assert f"is not hanging: the coordinator reports that transactional id {name} is in state Ongoing" in kept.err
         assert logctl("txn", "find-hanging", topic, "--older-than", "1ms", "-o", "name").out == ""
         assert "no terminal for the prompt" in logctl("txn", "terminate", name, code=5).err

@@ -168,7 +168,9 @@ def test_each_target_gives_the_offsets_of_apaches_tool(bootstrap, jvm, tmp_path)
     ):
         arguments = "--input-topics", "target.orders", "--intermediate-topics", "target.middle", *target
         _apache_reset(bootstrap, "--application-id", "by-them", *arguments)
-        logctl(bootstrap, "stream", "reset", "--application-id", "by-us", *arguments, "-y")
+        logctl(
+            bootstrap, "stream", "reset", "--application-id", "by-us", *arguments, "--allow", "offset-beyond-end", "-y"
+        )
         seen.append(commits(bootstrap, "by-us"))
         assert seen[-1] == commits(bootstrap, "by-them"), target
     assert len({offsets["target.orders", 0] for offsets in seen}) == len(seen)

@@ -91,7 +91,8 @@ def test_records_that_are_deleted_during_a_copy_are_reported(logctl, interrupt):
 )
 def test_the_records_that_a_group_passes_are_counted_and_can_be_copied_later(logctl, fill, copied, filters, passed):
     fill(numbered(20))
-    result = logctl(f"{COPY} --group @ {filters} -y")
+    assert "--allow records-passed" in logctl(f"{COPY} --group @ {filters} -y", 5).err
+    result = logctl(f"{COPY} --group @ {filters} --allow records-passed -y")
     assert f"moves past {passed} records" in result.err
     logctl(f"{hinted(result)} -y")
     logctl(f"{COPY} --group @ -y")
@@ -107,11 +108,12 @@ def test_a_filtered_read_as_a_group_counts_the_records_that_it_passes(logctl, fi
 
 
 @pytest.mark.parametrize("other", ["", "--group @", "--key key-*"])
-def test_another_command_for_copied_records_warns_and_names_the_later_records(logctl, fill, copied, other):
+def test_another_command_for_copied_records_is_refused_and_names_the_later_records(logctl, fill, copied, other):
     fill(numbered(6))
     logctl(f"{COPY} -y")
     fill(numbered(2, first=6))
-    preview = logctl(f"{COPY} {other} --dry-run")
+    preview = logctl(f"{COPY} {other} --dry-run", 5)
+    assert "--allow records-repeated" in preview.err
     assert "has already copied" in preview.err
     assert "would get twice" not in logctl(f"{hinted(preview)} -y").err
     assert copied() == list(range(8))
@@ -135,7 +137,7 @@ def test_the_hint_after_partial_copies_brings_each_record_once(logctl, fill, cop
     for options in earlier:
         assert "already copied" not in logctl(f"{COPY} {options} -y").err
     count = len(copied())
-    preview = logctl(f"{COPY} {last.removeprefix('-n 3')} --dry-run")
+    preview = logctl(f"{COPY} {last.removeprefix('-n 3')} --dry-run", 5)
     assert f"already copied {count} of the records" in preview.err
     if last.startswith("-n"):
         logctl(f"{COPY} {last} --skip-copied -y")
@@ -176,7 +178,7 @@ def test_a_pattern_reads_the_topics_that_the_user_may_read(logctl, fill):
 def test_the_rest_after_a_filtered_copy_moves_the_group(logctl, fill, copied):
     fill(numbered(6))
     logctl(f"{COPY} --key key-3 -y")
-    logctl(hinted(logctl(f"{COPY} --group @ --dry-run")) + " -y")
+    logctl(hinted(logctl(f"{COPY} --group @ --dry-run", 5)) + " -y")
     fill(numbered(2, first=6))
     assert "already copied" not in logctl(f"{COPY} --group @ -y").err
     assert copied() == list(range(8))
@@ -193,6 +195,7 @@ def test_a_loaded_dead_letter_warns_of_its_bookkeeping(logctl, fill, tmp_path):
 
 def test_a_range_of_times_names_the_search_for_older_timestamps_behind_its_end(logctl, fill, copied):
     logctl("config set --topic @ retention.ms=-1 -y")
+    logctl("config set --topic @-out retention.ms=-1 -y")
     for value, day in enumerate(("03", "05", "03")):
         logctl(f"record produce @:0 -k key --value {value} --timestamp 2026-01-{day}T09:00:00Z")
     for command in ("record consume @", f"{COPY} --dry-run"):
@@ -236,7 +239,8 @@ def test_a_filter_by_value_warns_of_the_later_records_of_a_compacted_topic(logct
     logctl(f"config set --topic @ cleanup.policy={policy} -y")
     history = [(b"a", b"gold"), (b"a", None), (b"b", b"gold"), (b"b", b"tin"), (b"c", b"tin"), (b"c", b"gold")]
     fill([Stored(0, key, value) for key, value in history])
-    found = logctl.consequences(f"{COPY} --search gold").get("outdated-values", {})
+    logctl(f"{COPY} --search gold --dry-run", 5 if policy == "compact" else 0)
+    found = logctl.consequences(f"{COPY} --search gold --allow outdated-values").get("outdated-values", {})
     assert found.get("fields", {}).get("keys") == (2 if policy == "compact" else None)
     assert "outdated-values" not in logctl.consequences(f"{COPY} --key a")
     assert ("replaced or deleted since" in logctl("record consume @ --search gold").err) == (policy == "compact")
@@ -248,7 +252,8 @@ def test_a_redrive_can_leave_out_the_dead_letters_that_a_correction_supersedes(l
     fill(dead_letters(logctl, "100@7 5@8 10@7"))
     if earlier:
         logctl(f"record copy @ --to-origin {earlier} -y")
-    preview = logctl("record copy @ --to-origin --group @ --skip-copied --dry-run")
+    preview = logctl("record copy @ --to-origin --group @ --skip-copied --dry-run", 5)
+    assert "--allow dead-letters-superseded" in preview.err
     assert "supersedes 1 record (at 0:0)" in preview.err
     assert "has no offsets in topic" in preview.out
     logctl(re.search(r"one of each, run `logctl (.*?)`", preview.err)[1] + " -y")
@@ -332,14 +337,14 @@ def test_a_continued_redrive_warns_of_a_correction_that_was_loaded_meanwhile(
         patched.setattr(run._CopyRun, "_store", interrupted_store)
         logctl(f"{line} -y", 130)
     fill(dead_letters(logctl, "3@8"))
-    preview = logctl(f"{line} --dry-run")
+    preview = logctl(f"{line} --dry-run", 5)
     logctl(re.search(r"one of each, run `logctl (.*?)`", " ".join((preview.out + preview.err).split()))[1] + " -y")
     assert copied() == [1, 3]
 
 
 def test_a_dead_letter_that_a_filter_has_left_out_has_not_gone_back(logctl, fill, copied):
     fill(dead_letters(logctl, "1@1 2@2 3@3"))
-    logctl("record copy @ --to-origin --group @ --grep 1 -y")
+    logctl("record copy @ --to-origin --group @ --grep 1 --allow records-passed -y")
     fill(dead_letters(logctl, "4@2 3@3"))
     assert "gone back" not in logctl("record copy @ --to-origin --group @ --skip-superseded -y").err
     assert copied() == [1, 3, 4]

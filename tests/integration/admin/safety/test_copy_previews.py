@@ -30,9 +30,15 @@ def letter(origin, value=b"v", **fields):
     return Stored(0, b"key", value, headers)
 
 
+def harm(logctl, line, kind):
+    """Assert that the kind refuses the command, and return its consequence."""
+    assert f"--allow {kind}" in logctl(f"{line} -y", 5).err
+    return logctl.consequences(f"{line} --allow {kind}")[kind]
+
+
 def test_a_key_whose_records_meet_from_two_partitions_may_lose_its_order(logctl, fill):
     fill([Stored(0, b"a", b"old"), Stored(1, b"a", b"new"), Stored(0, b"b", b"only")])
-    assert logctl.consequences(f"{COPY} --partitioner murmur2")["key-order-lost"]["fields"]["keys"] == 1
+    assert harm(logctl, f"{COPY} --partitioner murmur2", "key-order-lost")["fields"]["keys"] == 1
     assert "key-order-lost" not in logctl.consequences(f"{COPY} --partitioner murmur2 --key b")
 
 
@@ -41,24 +47,24 @@ def test_in_a_partial_sample_keys_that_fit_no_partitioner_may_lose_their_order(l
     records = hashed("murmur2")
     fill(records if is_hashed else [one._replace(partition=row % 2) for row, one in enumerate(records)])
     line = f"{COPY} --partitioner crc32"
-    assert "key-order-lost" not in logctl.consequences(line)
+    assert "key-order-doubtful" not in logctl.consequences(line)
     monkeypatch.setattr(consequences, "_SAMPLED_RECORDS", 1)
-    assert ("key-order-lost" in logctl.consequences(line)) != is_hashed
+    assert ("key-order-doubtful" in logctl.consequences(line)) != is_hashed
 
 
 def test_a_partial_sample_cannot_rule_out_outdated_values_unless_keys_are_selected(logctl, fill, monkeypatch):
     logctl("config set --topic @ cleanup.policy=compact -y")
     fill([Stored(0, b"a", b"gold"), Stored(1, b"b", b"gold")])
-    assert "outdated-values" not in logctl.consequences(f"{COPY} --grep gold")
+    assert "values-maybe-outdated" not in logctl.consequences(f"{COPY} --grep gold")
     monkeypatch.setattr(consequences, "_SAMPLED_RECORDS", 1)
-    assert logctl.consequences(f"{COPY} --grep gold")["outdated-values"]["fields"]["keys"] is None
-    assert "outdated-values" not in logctl.consequences(f"{COPY} --key *")
+    assert "values-maybe-outdated" in logctl.consequences(f"{COPY} --grep gold")
+    assert "values-maybe-outdated" not in logctl.consequences(f"{COPY} --key *")
 
 
 def test_a_copy_follows_the_partitioner_of_the_target_or_warns(logctl, fill):
     fill(hashed("murmur2"))
     fill(hashed("crc32"), "-out")
-    assert "keys-misplaced" in logctl.consequences(f"{COPY} --partitioner murmur2")
+    harm(logctl, f"{COPY} --partitioner murmur2", "keys-misplaced")
     assert "keys-misplaced" not in logctl.consequences(COPY)
     logctl(f"{COPY} -y")
     places = {(one.partition, one.key) for one in read(logctl.bootstrap, f"{logctl.topic}-out")}
@@ -69,7 +75,7 @@ def test_a_redrive_warns_if_the_headers_name_another_partition_than_that_of_the_
     fill(held := hashed("murmur2"), "-out")
     number = 1 - held[0].partition
     fill([letter(f"{logctl.topic}-out", partition=str(number))._replace(key=held[0].key)])
-    assert "keys-misplaced" in logctl.consequences(REDRIVE)
+    harm(logctl, REDRIVE, "keys-misplaced")
 
 
 def test_old_values_replace_newer_ones_only_in_a_compacted_target(logctl, fill):
@@ -77,15 +83,23 @@ def test_old_values_replace_newer_ones_only_in_a_compacted_target(logctl, fill):
     fill([Stored(0, b"a", b"newer")], "-out")
     assert "newer-values-replaced" not in logctl.consequences(COPY)
     logctl("config set --topic @-out cleanup.policy=compact -y")
-    assert logctl.consequences(COPY)["newer-values-replaced"]["fields"]["keys"] == 1
+    assert harm(logctl, COPY, "newer-values-replaced")["fields"]["keys"] == 1
 
 
-def test_records_that_the_filters_cannot_examine_stop_a_copy_unless_they_are_skipped(logctl, fill):
+def test_a_compacted_target_that_was_not_compared_whole_refuses_the_copy(logctl, fill, monkeypatch):
+    fill([Stored(0, b"a", b"1"), Stored(1, b"b", b"1")])
+    fill([Stored(0, b"c", b"1")], "-out")
+    logctl("config set --topic @-out cleanup.policy=compact -y")
+    monkeypatch.setattr(consequences, "_SAMPLED_RECORDS", 1)
+    assert "--allow unchecked" in logctl(f"{COPY} -y", 5).err
+
+
+def test_records_that_the_filters_cannot_examine_refuse_a_copy_unless_they_are_skipped(logctl, fill):
     fill([Stored(0, None, b"\x01"), Stored(0, None, b"\xc1")])
     line = f"{COPY} --value-format msgpack --search value=1"
-    assert "stops before them" in logctl.consequences(line)["records-unreadable"]["message"]
-    assert "leaves them out" in logctl.consequences(f"{line} --skip-unreadable")["records-unreadable"]["message"]
-    [command] = [one for one in commands_in(logctl(f"{line} -y", 1).err) if "--skip-unreadable" in one]
+    assert harm(logctl, line, "records-unreadable")["fields"]["records"] == 1
+    assert "records-unreadable" in logctl.consequences(f"{line} --skip-unreadable")
+    [command] = {one for one in commands_in(logctl(f"{line} -y", 5).err) if "--skip-unreadable" in one}
     logctl(f"{command} -y", 4)
     assert [one.value for one in read(logctl.bootstrap, f"{logctl.topic}-out")] == [b"\x01"]
 
@@ -113,7 +127,7 @@ def test_a_start_is_said_to_be_ignored_once_the_group_has_offsets(logctl, fill):
 def test_a_group_moves_although_no_record_matches_and_names_the_opposite_copy(logctl, fill):
     fill(numbered(3))
     assert "moves past" not in logctl(f"{COPY} --key key-1 -n 1 --dry-run").err
-    done = logctl(f"{COPY} --group @ --key absent -y")
+    done = logctl(f"{COPY} --group @ --key absent --allow records-passed -y")
     assert (logctl.offsets()[0], "no record matches" in done.out + done.err) == (3, True)
     assert "--invert" in commands_in(done.err)[0]
     assert "cannot go back" not in done.err

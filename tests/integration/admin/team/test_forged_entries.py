@@ -255,7 +255,7 @@ def test_an_honest_plan_terminates_a_transaction(bob, forge, resume_honest, name
     producer.produce(name, b"x")
     assert not producer.flush(30)
     abort = forge(planned(step("transaction.abort", topic=name, partition=0, start_offset=0)))
-    assert "not hanging" in bob("audit", "resume", abort, "-y", code=1).err
+    assert "--allow transaction-running" in bob("audit", "resume", abort, "-y", code=5).err
     resume_honest("txn", "terminate", name)
     with pytest.raises(KafkaException):
         producer.commit_transaction(30)

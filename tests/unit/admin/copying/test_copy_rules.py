@@ -13,7 +13,7 @@ from logctl.admin.copying.progress import CopyProgress
 from logctl.admin.copying.rewriting import record_rewriter
 from logctl.admin.records.search_terms import Unexamined
 from logctl.client.consuming.span_reader import Portion
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.record_list import read_records
 from logctl.wire.records import NewRecord, Record, build_batch
 
@@ -65,13 +65,15 @@ def test_a_copy_passes_a_matching_or_unexamined_record_only_on_request(values, o
 def test_unexamined_records_count_once_they_are_committed_and_fail_the_copy(monkeypatch):
     monkeypatch.setattr(run, "read_progress", lambda _: CopyProgress())
     monkeypatch.setattr(run, "save_progress", lambda *_: None)
-    copy_run = run._CopyRun(SimpleNamespace(deadline=None), None, COPY)
+    copy_run = run._CopyRun(SimpleNamespace(deadline=None, allowed=set()), None, COPY)
     assert not list(copy_run._remains())
     copy_run._unexamined = [(1, offset, "unreadable") for offset in (3, 4, 5)]
     copy_run._store({1: 5})
     copy_run._store({1: 9})
     [(found, fails)] = copy_run._remains()
     assert (found.kind, found.fields["records"], fails) == ("records-not-examined", 2, True)
+    copy_run._session.allowed.add(found.kind)
+    assert [event.fails for event in copy_run._remains()] == [False]
 
 
 def test_headers_are_dropped_and_set_before_the_origin_is_added():
@@ -109,27 +111,23 @@ def test_only_a_command_that_copies_the_same_records_continues_an_unfinished_cop
 
 
 @pytest.mark.parametrize(
-    ("fields", "earlier", "expected"),
+    ("fields", "earlier", "is_read"),
     [
-        ({}, [], "unread"),
-        ({}, ["plan"], "read"),
-        ({"group": "g"}, [], "read"),
-        ({"at_most": 1}, [], "refused"),
-        ({"target": None}, [], "refused"),
-        ({"target": None, "skips_unreadable": True}, [], "read"),
+        ({}, [], False),
+        ({}, ["plan"], True),
+        ({"group": "g"}, [], True),
+        ({"at_most": 1}, [], True),
+        ({"target": None}, [], True),
     ],
 )
-def test_a_plan_that_depends_on_an_unexamined_record_is_refused(monkeypatch, fields, earlier, expected):
+def test_a_plan_that_depends_on_an_unexamined_record_is_refused(monkeypatch, fields, earlier, is_read):
     monkeypatch.setattr(operation, "record_selection", lambda *_: "filters")
     monkeypatch.setattr(operation, "CopiedRecords", lambda *_: None)
-    monkeypatch.setattr(operation, "unreadable_advice", lambda *_: "")
     selection = SimpleNamespace(unexamined="", scan=lambda *_, **__: setattr(selection, "unexamined", "offset 1"))
-    try:
-        COMMAND._replace(**fields)._scanned(None, None, selection, 0, earlier)
-        outcome = "read" if selection.unexamined else "unread"
-    except OperationFailed:
-        outcome = "refused"
-    assert outcome == expected
+    command = COMMAND._replace(**fields, given={"source": "s", "target": "t"})
+    command._scanned(None, selection, 0, earlier)
+    found = command._filter_warnings(SimpleNamespace(target=None), selection, None)
+    assert [(entry.kind, entry.refuses) for entry in found] == [("records-unreadable", True)] * is_read
 
 
 def test_decoding_is_stored_with_absolute_paths_and_refuses_two_forms_of_a_part():

@@ -79,7 +79,7 @@ def test_a_share_groups_letter_offers_its_original_only_with_partition_and_offse
     missing = MissingParts()
     missing.add(letter("__dlq.errors.", topic=b"t", **fields))
     [warning] = missing.warnings(["t"], lambda origin, offset: f"logctl {origin.topic} {origin.partition} {offset}")
-    assert commands_in(warning) == commands
+    assert commands_in(warning.sentence) == commands
 
 
 @pytest.mark.parametrize(("prefix", "key"), [("__dlq.errors.", b"k"), ("__connect.errors.", None)])

@@ -7,8 +7,10 @@ from typing import Any
 import pytest
 from support.fakes.assessed import judged
 
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.groups.misspelling import is_misspelling
 from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOffsets, group_resource
 from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo
 from logctl.admin.groups.reset_files import read_positions, write_positions
@@ -40,6 +42,10 @@ def moved(plan: Plan) -> dict[str, Any]:
     return {change.resource.name: (change.after or {}).get("offsets") for change in plan.changes}
 
 
+def kinds(plan: Plan) -> list[str]:
+    return [entry.kind for entry in plan.consequences]
+
+
 def reset(
     to: ResetTo, value: int = 0, places: tuple[TopicPartition, ...] | None = (("t", 0),), **more: Any
 ) -> ResetGroups:
@@ -55,23 +61,14 @@ def reset(
         (reset(ResetTo.EARLIEST), 10, ""),
         (reset(ResetTo.LATEST), 100, ""),
         (reset(ResetTo.OFFSET, 42), 42, ""),
-        (
-            reset(ResetTo.OFFSET, 3),
-            10,
-            "partition t:0 begins at offset 10: resetting the group to 10, not the requested 3",
-        ),
-        (
-            reset(ResetTo.OFFSET, 300),
-            100,
-            "partition t:0 ends at offset 100: resetting the group to 100, not the requested 300",
-        ),
+        (reset(ResetTo.OFFSET, 3), 10, "offset-raised"),
+        (reset(ResetTo.OFFSET, 300), 100, "offset-beyond-end"),
+        (reset(ResetTo.FILE, filed={"g": {("t", 0): 101}}), 100, "offset-beyond-end"),
+        (reset(ResetTo.SHIFT, 300), 100, "offset-lowered"),
+        (reset(ResetTo.TIME, 2**50, times={("t", 0): -1}), 100, "time-in-future"),
         (reset(ResetTo.SHIFT, 5), 25, ""),
         (reset(ResetTo.SHIFT, -5), 15, ""),
-        (
-            reset(ResetTo.SHIFT, -15),
-            10,
-            "partition t:0 begins at offset 10: resetting the group to 10, not the requested 5",
-        ),
+        (reset(ResetTo.SHIFT, -15), 10, "offset-raised"),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): 77}), 77, ""),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): -1}), 100, ""),
         (reset(ResetTo.FILE, filed={"g": {("t", 0): 60}}), 60, ""),
@@ -80,7 +77,8 @@ def reset(
 def test_each_way_of_resetting(operation: ResetGroups, new: int, warning: str) -> None:
     plan = judged(operation, seen(g=group(t_0=20)))
     assert moved(plan) == {"g": {"t-0": new}}
-    assert list(plan.warnings) == ([warning] if warning else [])
+    assert kinds(plan) == ([warning] if warning else [])
+    assert bool(unallowed(plan, ())) is (warning in ("offset-beyond-end", "time-in-future"))
     [step] = plan.steps
     assert step.risk is Risk.DISRUPTIVE
     assert step.arguments == {"group": "g", "type": "classic", "offsets": [["t", 0, new]]}
@@ -100,7 +98,7 @@ def test_what_is_there_already_is_left_out() -> None:
 def test_all_topics_are_those_that_the_group_has_positions_in() -> None:
     plan = judged(reset(ResetTo.LATEST, places=None), seen(g=group(t_1=5, u_0=0, gone_3=9)))
     assert moved(plan) == {"g": {"t-1": 50, "u-0": 7}}
-    assert plan.warnings == ("partition gone:3 no longer exists: the committed offset of group g is not changed",)
+    assert kinds(plan) == ["partition-gone"]
 
 
 def test_where_a_group_has_no_position() -> None:
@@ -108,15 +106,21 @@ def test_where_a_group_has_no_position() -> None:
     with pytest.raises(OperationFailed, match="group g has no committed offset in partition t:0 to shift from"):
         judged(reset(ResetTo.SHIFT, 1), seen(g=group()))
     plan = judged(reset(ResetTo.LATEST), seen(g=None))
-    assert plan.warnings == ("group g does not exist and will be created",)
+    assert (kinds(plan), unallowed(plan, ())) == (["group-created"], ())
     assert plan.changes[0].before is None
     assert plan.steps[0].undo is not None
     assert plan.steps[0].undo.action == "group.delete"
     typo = ResetGroups(("biling",), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, existing=("billing",))
-    warning = "group biling does not exist and will be created; did you mean the group billing?"
-    assert judged(typo, seen()).warnings == (warning,)
+    [harm] = unallowed(judged(typo, seen()), ())
+    assert (harm.kind, harm.advice) == ("group-misspelt", "did you mean the group billing?")
     with pytest.raises(OperationFailed, match="group g does not exist"):
         judged(reset(ResetTo.LATEST, places=None), seen(g=None))
+
+
+def test_only_a_typing_mistake_is_a_misspelling() -> None:
+    assert all(is_misspelling(name, "billing") for name in ("biling", "billings", "Billing", "billign"))
+    assert not any(is_misspelling(name, "billing") for name in ("billing", "billing2", "billing-b", "filling", ""))
+    assert not is_misspelling("app-12", "app-21")
 
 
 def test_a_group_with_members_is_refused_or_passed_over() -> None:
@@ -127,7 +131,7 @@ def test_a_group_with_members_is_refused_or_passed_over() -> None:
     both = ResetGroups(("g", "h"), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, skip_live=True)
     plan = judged(both, seen(g=live, h=group(t_0=20)))
     assert moved(plan) == {"h": {"t-0": 100}}
-    assert plan.warnings[0].endswith("; the group is skipped")
+    assert kinds(plan) == ["groups-not-reset"]
     assert plan.wants.resources == (group_resource("h"),)
 
 
@@ -212,7 +216,7 @@ def test_positions_are_copied() -> None:
     only_t = CloneOffsets("a", "b", patterns=("t*",))
     assert moved(judged(only_t, seen(a=group(t_0=20, u_0=3), b=None))) == {"b": {"t-0": 20}}
     live = group("Stable", members=("desk on h",), t_0=20)
-    assert judged(CloneOffsets("a", "b"), seen(a=live, b=None)).warnings[0].startswith("group a is Stable: ")
+    assert kinds(judged(CloneOffsets("a", "b"), seen(a=live, b=None))) == ["source-group-running"]
     with pytest.raises(OperationFailed, match="must be empty; its members: desk on h"):
         judged(CloneOffsets("a", "b"), seen(a=group(t_0=1), b=live))
     with pytest.raises(OperationFailed, match="group a has no committed offsets to copy"):
@@ -249,7 +253,7 @@ def test_groups_are_deleted() -> None:
 
 def test_deleting_all_groups_keeps_those_with_members() -> None:
     plan = judged(DeleteGroups(("g", "h"), skip_live=True), seen(g=group("Stable", members=("m",)), h=group(t_0=1)))
-    assert (list(moved(plan)), plan.warnings) == (["h"], ("groups with members are not deleted: g",))
+    assert (list(moved(plan)), plan.document_warnings()) == (["h"], ["groups with members are not deleted: g"])
 
 
 def test_rows_without_an_offset_and_groups_without_a_row_are_named(tmp_path) -> None:
@@ -261,7 +265,8 @@ def test_rows_without_an_offset_and_groups_without_a_row_are_named(tmp_path) -> 
 
 def test_json_has_a_warning_for_each_partition_whose_range_lacks_the_offset() -> None:
     held = {("t", number): HELD["t", 0] for number in range(5)}
-    plan = judged(ResetGroups(("g",), ResetTarget(ResetTo.OFFSET, 300), tuple(held), held), seen(g=group(t_0=20)))
+    plan = judged(ResetGroups(("g",), ResetTarget(ResetTo.OFFSET, 300), tuple(held), held), seen(g=group(t_0=100)))
+    assert not unallowed(plan, ())
     assert plan.document_warnings() == [
         f"partition t:{number} ends at offset 100: resetting the group to 100, not the requested 300"
         for number in range(5)

@@ -148,10 +148,10 @@ def test_a_reset_looks_up_pending_offsets_and_refuses_unknown_partitions(monkeyp
     topic = SimpleNamespace(name="t", error_code=0, partitions=[Mock(partition_index=number) for number in (0, 1)])
     cluster = Mock(refresh=lambda *_: Mock(topics=[topic]))
     calls = fix_results(monkeypatch, reset, ranges=TO_END.held, pending_offsets={("g", T1), ("g", T2), ("h", T0)})
-    [text] = judged(
+    [found] = judged(
         reset.prepare(cluster, ResetScope(("g",), (("t", None),)), LATEST, {}, None), seen(g=group(1))
-    ).warnings
-    assert "pending offsets of group g in t:1, and" in text
+    ).consequences
+    assert "pending offsets of group g in t:1, and" in found.message
     assert (calls.pending_offsets.call_args.args[1], calls.ranges.call_args.args[2]) == ({"g": [T0, T1]}, False)
     with pytest.raises(NotFound, match="t:2"):
         reset.prepare(cluster, ResetScope(("g",)), ResetTarget(ResetTo.FILE), {"g": {T0: 1, T2: 1}}, None)
@@ -314,7 +314,7 @@ def listing(monkeypatch):
 )
 def test_only_groups_known_to_be_idle_are_deleted_as_idle(listing, selection, deleted, warnings):
     deletion = DeleteChosen(selection, idle_s=60).resolve(offline_session())
-    assert (deletion.names, len(judged(deletion, seen(idle=group())).warnings), deletion.skip_live) == (
+    assert (deletion.names, len(judged(deletion, seen(idle=group())).consequences), deletion.skip_live) == (
         deleted,
         warnings,
         True,
@@ -330,7 +330,7 @@ def test_an_idle_time_of_zero_still_needs_proof(listing):
 @pytest.mark.parametrize("selection", [EVERY, ChosenGroups(patterns=("*",))])
 def test_groups_in_use_are_skipped_only_with_all_groups(monkeypatch, listing, selection):
     deletion = DeleteChosen(selection).resolve(offline_session())
-    assert {"commits" not in deletion.names, bool(deletion.warnings), deletion.skip_live} == {selection.every}
+    assert {"commits" not in deletion.names, bool(deletion.consequences), deletion.skip_live} == {selection.every}
     calls = fix_results(monkeypatch, reset_request, prepare=TO_END, group_names=(), wait_until_empty=None)
     assert not ResetRequest(selection, LATEST, wait=True).resolve(offline_session()).remove_members
     scope = calls.prepare.call_args.args[1]
@@ -426,7 +426,7 @@ def test_a_reset_warns_of_partitions_with_records_but_no_offset_in_the_groups_ow
     assert filled == [("a", 1), ("b", 1)]
     operation = SimpleNamespace(filled=filled)
     [left_out] = ResetGroups._left_out_warnings(operation, "g", {("a", 0): 5})
-    assert left_out.endswith(": --topic a")
+    assert left_out.message.endswith(": --topic a")
     assert list(ResetGroups._left_out_warnings(operation, "g", {("a", 0): 5, ("a", 1): 5})) == []
 
 

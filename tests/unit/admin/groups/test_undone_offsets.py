@@ -31,7 +31,7 @@ def test_only_an_undo_raises_deleted_offsets_to_the_log_start(monkeypatch, undoe
     plan = log_starts.with_readable_offsets(Plan("", changes, steps, undoes=undoes), None)
     assert plan.steps == (setting_offsets("g", first, 11, None, 5, leader_epochs=epochs), *others)
     assert [change.after for change in plan.changes] == [{"offsets": {FIRST: first, SECOND: 11}}, {"a": 1}]
-    assert len(plan.warnings) == bool(undoes)
+    assert len(plan.consequences) == bool(undoes)
 
 
 @pytest.mark.parametrize(

@@ -106,12 +106,12 @@ def test_warnings_name_what_is_missing_in_the_targets():
     for record in LETTERS.values():
         missing.add(record)
     shared, undated = missing.warnings(["pay"], lambda origin, offset: f"{origin.topic} {origin.partition} {offset}")
-    assert "headers and timestamp are missing in 1 record" in shared
-    assert "`pay 2 7`" in shared
-    assert "timestamp is missing in 1 record" in undated
+    assert "headers and timestamp are missing in 1 record" in shared.sentence
+    assert "`pay 2 7`" in shared.sentence
+    assert "timestamp is missing in 1 record" in undated.sentence
     assert not list(missing.warnings(["ship"], str))
     [doubt] = missing.doubts("ship-dlt", ["pay"], {"ship"}.__contains__)
-    assert "1 record will go to topic pay, but may have failed in topic ship" in doubt
+    assert "1 record will go to topic pay, but may have failed in topic ship" in doubt.sentence
     for source in ("pay-dlt", "all-dlt", "ship"):
         assert not list(missing.doubts(source, ["pay"], {"pay", "ship"}.__contains__))
 

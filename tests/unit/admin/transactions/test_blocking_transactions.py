@@ -10,6 +10,7 @@ from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 from support.sessions import session_of
 
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.health.causes.evidence import Backlog, Evidence
@@ -99,9 +100,9 @@ def test_a_user_who_may_not_see_every_id_finds_nothing_hanging_and_needs_force_t
         snapshot = observe(session_of(cluster, Deadline(30)), abort.wants())
         found = find_hanging(cluster, [("t", 0)], 10**12, 1000, Deadline(30), None)
     assert (found.hanging, [type(error) for error in found.failures.values()]) == ([], [AccessDenied])
-    with pytest.raises(AccessDenied, match="producer may be running"):
-        abort.plan(snapshot)
-    assert len(abort._replace(forced=True).plan(snapshot).warnings) == 1
+    assert [harm.kind for harm in unallowed(abort.plan(snapshot), ())] == ["transaction-hidden"]
+    forced = abort._replace(forced=True).plan(snapshot)
+    assert (len(forced.consequences), unallowed(forced, ())) == (1, ())
 
 
 def test_deleted_records_and_pending_offsets_are_not_counted_as_held_back():

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from support.fakes.assessed import judged
 
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.transactions.producers import hanging_among
@@ -88,11 +89,12 @@ def test_one_that_is_over_needs_nothing() -> None:
 
 def test_one_that_does_not_hang_is_left_to_its_coordinator() -> None:
     held = seen(ABORT.resource, {**OPEN, "held_by": "pay", "held_state": "Ongoing"})
-    with pytest.raises(OperationFailed, match=r"is not hanging: the coordinator reports that .* pay") as refused:
-        judged(ABORT, held)
-    assert "logctl txn terminate pay" in refused.value.hint
+    [harm] = unallowed(judged(ABORT, held), ())
+    assert (harm.kind, harm.fields) == ("transaction-running", {"transactional_id": "pay"})
+    assert "logctl txn terminate pay" in harm.advice
     forced = judged(ABORT._replace(forced=True), held)
-    assert len(forced.steps) == len(forced.warnings) == 1
+    assert len(forced.steps) == len(forced.consequences) == 1
+    assert not unallowed(forced, ())
 
 
 def test_a_malformed_partition_is_refused_before_any_request() -> None:

@@ -255,7 +255,7 @@ def test_the_command_reports_an_unknown_outcome_and_how_to_check_it(cluster):
     done = produce_command(cluster)
     assert (done.code, cluster.ends) == (6, [])
     assert "its outcome is unknown" in done.err
-    assert "`logctl txn describe pay`" in done.err
+    assert "`logctl txn describe pay -b " in done.err
     assert "committed in" not in done.err
 
 
@@ -264,7 +264,7 @@ def test_the_command_reports_an_abort_that_was_not_confirmed(cluster):
     done = produce_command(cluster)
     assert done.code == 8
     assert "the transaction's abort was not confirmed" in done.err
-    assert "`logctl txn terminate pay`" in done.err
+    assert "`logctl txn terminate pay -b " in done.err
 
 
 @pytest.mark.parametrize(
