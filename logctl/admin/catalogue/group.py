@@ -586,4 +586,4 @@ def remove_members(
 def _lag_columns() -> tuple[str, Sequence[Column]]:
     from logctl.admin.lag.listing import SUMMARY
 
-    return "logctl group lag --summary", SUMMARY
+    return Command("group lag --summary").line, SUMMARY
