@@ -54,7 +54,10 @@ class Command:
 
         words, cluster = self.words, self.cluster or selected_cluster.get()
         end = words.index("--") if "--" in words else len(words)
-        return join(["logctl", *words[:end], *(cluster.flags_for(words) if cluster else ()), *words[end:]])
+        line = join(["logctl", *words[:end], *(cluster.flags_for(words) if cluster else ()), *words[end:]])
+        # A shell would cut the name at the NUL, and the command would change another resource.
+        has_nul = any("\0" in word for word in words)
+        return f"# for reference only, do not run (a shell cannot pass a NUL byte): {line}" if has_nul else line
 
     def __str__(self) -> str:
         return f"`{self.line}`"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from types import MappingProxyType
 
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, Schema, parse
 from logctl.schemas.registry_client import SchemaReference, SchemaRegistryClient, SchemaSource
@@ -63,5 +64,5 @@ class SchemaLoader:
 def missing_reference(reference: SchemaReference) -> MissingReference:
     return MissingReference(
         f"the reference {reference} names a version that the schema registry does not have",
-        "register the referenced schema first; `logctl schema list` shows the subjects",
+        f"register the referenced schema first; {Command('schema list')} shows the subjects",
     )

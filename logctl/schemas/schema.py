@@ -10,9 +10,9 @@ from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Self
 
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.extras import install_command
-from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
     from logctl.schemas.comparison import Mismatch
@@ -110,9 +110,9 @@ class Schema:
 def ambiguity_hint(subject: str, version: int) -> str:
     """Returns the remedy for a version whose schema has an `ambiguity`."""
     return (
-        f"if records have these types, run `logctl schema delete {shell_words.quote(subject)} --version {version}` and "
-        "restart the producers, which must register the schema again; for producers that use the latest version, run "
-        "`logctl schema register`. Records with the old id stay ambiguous"
+        f"if records have these types, run {Command(t'schema delete {subject} --version {version}')} and restart the "
+        "producers, which must register the schema again; for producers that use the latest version, run "
+        f"{Command('schema register')}. Records with the old id stay ambiguous"
     )
 
 

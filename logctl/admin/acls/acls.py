@@ -38,6 +38,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.description import VENDOR_HINT, Trait, description_of
 from logctl.client.names import or_near
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 RANGES: Final = Resource("acl", "ranges")
@@ -48,7 +49,7 @@ EVERY: Final = Resource("acl", "*")
 _NO_AUTHORIZER: Final = (
     "the brokers run without authorizer.class.name, so all access is allowed; "
     "`logctl up --secure --data NEW-FOLDER` starts a local cluster with ACLs, and "
-    "`logctl playbook run secure-running-cluster -p data=FOLDER` secures running local nodes"
+    "the playbook secure-running-cluster secures running local nodes"
 )
 
 
@@ -100,7 +101,7 @@ def _refuse_account_numbers(principals: Iterable[str], snapshot: Snapshot) -> No
     if (snapshot.states.get(EVERY) or {}).get("has_account_numbers"):
         unlisted = set(principals) - {rule.principal for rule in rules_seen(snapshot)}
         if numbers := sorted(filter(is_account_number, unlisted)):
-            hint = "give the account's id, such as User:sa-abc123; `logctl acl list` shows the ids"
+            hint = f"give the account's id, such as User:sa-abc123; {Command('acl list')} shows the ids"
             raise UsageError(f"this cluster's ACLs cannot be matched by the account number {numbers[0]}", hint)
 
 
@@ -161,7 +162,8 @@ def _refuse_ranges(rules: Iterable[Rule]) -> None:
         raise OperationFailed(
             f"cannot add the ACL '{ranged[0]}': a range of addresses needs a KRaft cluster with metadata.version "
             f"{RANGES_SINCE} or later",
-            "name each address in an ACL of its own, or raise metadata.version; `logctl cluster features` shows it",
+            f"name each address in an ACL of its own, or raise metadata.version; {Command('cluster features')} shows "
+            "it",
         )
 
 

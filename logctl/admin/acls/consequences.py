@@ -48,7 +48,7 @@ OTHERS_LOCKED_OUT: Final = "others-locked-out"
 OPENED_TO_EVERYONE: Final = "opened-to-everyone"
 _KEEPING_ADVICE: Final = {
     False: "to keep the resource open, first grant --operation all on it to 'User:*'",
-    True: "to keep the resource closed, first give it another ACL with `logctl acl grant`",
+    True: "to keep the resource closed, first give it another ACL with `acl grant`",
 }
 _DELETIONS: Final = {"delete": "topic deletion", DELETE_RECORDS: "record deletion"}
 _text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
@@ -296,8 +296,8 @@ def kept_by_cluster(transition: AclTransition, operator: str | None, limit: int 
                 cause = f"if {ALLOW_WITHOUT_ACL}=true, which the brokers do not show: the cluster has no ACL"
                 severity = Severity.NOTE if added.isdisjoint(rules) else severity
             keeper = operator if operator and all(rule.principal != operator for rule in rules) else "User:ADMIN"
-            command = find("acl", "grant").command_line({"principal": [keeper], "operation": ["all"], "cluster": True})
-            advice = f"to close the cluster to all other users: {command}"
+            command = find("acl", "grant").advised({"principal": [keeper], "operation": ["all"], "cluster": True})
+            advice = f"to close the cluster to all other users: {command.line}"
         fields = {"acls": [*map(str, rules)], "decided_by": deciding and str(deciding)}
         kept = Consequence("access-kept-by-cluster", severity, f"{access} stays allowed ({cause})", fields, advice)
         if deciding is None and settings.allow_without_acl is None:

@@ -29,6 +29,7 @@ from logctl.admin.acls.rules import (
     word_of,
 )
 from logctl.client.admin.acls import needs_parsing
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.security.acl import need_of
 from logctl.security.acl_index import AclIndex, AclQuestion
@@ -141,7 +142,7 @@ def _explain_ranges(rules: Sequence[Rule], case: AccessCase, settings: Authorize
         return compared._replace(reason=reason)
     if compared.allowed == parsed.allowed:
         return parsed
-    reason = f"access depends on whether the brokers match the host of {unmatched}; `logctl acl explain` asks them"
+    reason = f"access depends on whether the brokers match the host of {unmatched}; {Command('acl explain')} asks them"
     return Explanation(case, None, reason, parsed.rules, ())
 
 
@@ -279,4 +280,4 @@ def acl_command(verb: str, rule: Rule, operations: Sequence[str] = (), *, with_h
         arguments[_ARGUMENTS[rule.resource_type]] = [rule.resource_name]
     if rule.pattern_type != "literal":
         arguments["pattern"] = rule.pattern_type
-    return find("acl", verb).command_line(arguments)
+    return find("acl", verb).advised(arguments).line

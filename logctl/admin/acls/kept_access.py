@@ -13,6 +13,7 @@ from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, NEEDS_DESCRI
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 from logctl.common.system import shell_words
 
 ACLS_OVERLAP: Final = "acls-overlap"
@@ -62,7 +63,7 @@ def overruled(transition: AclTransition, limit: int = ROWS_SHOWN, *, removes: bo
         acls = [*map(str, dict.fromkeys(entry.requested for entry in rest))]
         principals = list(dict.fromkeys(entry.overlap.principal for entry in rest))
         message = f"other ACLs overrule {counted(len(acls), 'more change')}, for {join_names(principals)}"
-        advice = "`logctl acl explain` gives the commands for each principal and resource"
+        advice = f"{Command('acl explain')} gives the commands for each principal and resource"
         yield warning("more-acls-overruled", message, advice, acls=acls, principals=principals)
 
 
@@ -190,7 +191,7 @@ def left_open(transition: AclTransition) -> Iterator[Consequence]:
             f"{join_names(principals)} {'keeps' if len(principals) == 1 else 'keep'} access to {join_names(resources)} "
             f"without an ACL, {condition} {ALLOW_WITHOUT_ACL}=true"
         )
-        advice = "to close a resource, give its intended clients their ACLs with `logctl acl grant`"
+        advice = f"to close a resource, give its intended clients their ACLs with {Command('acl grant')}"
         if len({rule[:5] for rule in revoked}) <= _COMMANDS_SHOWN:
             commands = shell_words.chain(_commands("grant", map(_denial_of, revoked)))
             advice = f"to end the access, also for all other users without an ACL: {commands}"

@@ -12,6 +12,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -214,7 +215,7 @@ def revoke(
     if allowing and denying:
         raise UsageError(
             "allow and deny ACLs cannot be revoked in one command",
-            "run `logctl acl revoke` twice: once for the allow ACLs, once for the deny ACLs",
+            f"run {Command('acl revoke')} twice: once for the allow ACLs, once for the deny ACLs",
         )
     kind = permission or ("deny" if denying else "allow" if allowing else None)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)

@@ -13,10 +13,10 @@ from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.configs.listing import (
     DIFFERENCES,
-    LIST_HINT,
     SETTINGS,
     DifferenceItem,
     SettingItem,
+    list_hint,
     setting_item,
     side_item,
     with_readable_values,
@@ -133,7 +133,7 @@ def get(
         Argument(
             "Names of the settings to show.",
             "SETTING",
-            missing_hint=LIST_HINT,
+            missing_hint="to list the settings, use `config list --all` with --topic NAME, --broker ID or the like",
         ),
     ],
     **selection: Any,
@@ -198,7 +198,7 @@ def _unknown(entity: Entity, name: str, known: Mapping[str, Config]) -> LogctlEr
     from logctl.client.setting_releases import release_hint
 
     near = near_names(name, known)
-    hint = LIST_HINT
+    hint = list_hint()
     if near:
         hint = f"did you mean the setting {' or '.join(near)}?"
     return OperationFailed(f"{entity} {entity.has} no setting {name}", release_hint(name) or hint)

@@ -41,6 +41,7 @@ from logctl.admin.topics.listing import (
     sized,
 )
 from logctl.admin.topics.usage_listing import FEW_TOPICS
+from logctl.common.advice import Command
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 
@@ -311,7 +312,7 @@ def alter(
         if partitions is not None or brokers or settings or start_groups:
             raise UsageError(
                 "--replication-factor cannot be combined with other changes to the topic",
-                "run `logctl topic alter` twice: once with --replication-factor, and once without",
+                f"run {Command('topic alter')} twice: once with --replication-factor, and once without",
             )
         return for_topics(
             named,
@@ -454,7 +455,7 @@ def delete(
     from logctl.client.names import refuse_partitions
 
     if not (topics or regex or matching):
-        raise UsageError("no topic was named", "name the topics to delete; `logctl topic list` lists the topics")
+        raise UsageError("no topic was named", f"name the topics to delete; {Command('topic list')} lists the topics")
     refuse_partitions(topics)
     meant = selection_of(dict.fromkeys(topics), regex)
     return DeleteTopics(tuple(dict.fromkeys(meant.names)), if_exists, meant.regex, internal, matching)
@@ -463,4 +464,4 @@ def delete(
 def _usage_columns() -> tuple[str, Sequence[Column]]:
     from logctl.admin.topics.usage_listing import USAGE_COLUMNS
 
-    return "logctl topic list --usage", USAGE_COLUMNS
+    return Command("topic list --usage").line, USAGE_COLUMNS

@@ -10,6 +10,7 @@ from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
 from logctl.admin.users.listing import LISTED, ListedUser, user_item
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
@@ -65,7 +66,7 @@ def list_(
     }
     for name in names:
         if not is_pattern(name) and name not in existing:
-            failures[name] = NotFound(f"user {name} does not exist", "run `logctl user list` to list the users")
+            failures[name] = NotFound(f"user {name} does not exist", f"run {Command('user list')} to list the users")
     if failures and not users:
         raise next(iter(failures.values()))
     return LISTED.view([user_item(user) for user in users], failures)

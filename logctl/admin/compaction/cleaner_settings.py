@@ -50,6 +50,7 @@ from logctl.client.description import ClusterFact, Support, Trait, description_o
 from logctl.client.names import matching_hint
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.common.patterns import may_be_pattern
 
@@ -143,7 +144,7 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
     """Raise Declined while another process triggers one of the topics."""
     for topic in topics:
         if topic in triggers and triggers[topic].pid is not None:
-            hint = "wait for the running `logctl compact trigger` to finish; it restores the topic's settings"
+            hint = "wait for the running `compact trigger` to finish; it restores the topic's settings"
             if (by := triggers[topic].by) is not None:
                 raise Declined(f"{by} is triggering the compaction of topic {topic}", f"{hint}; {LEASE_ADVICE}")
             raise Declined(
@@ -293,9 +294,9 @@ def _why_left(session: Session, topic: str, numbers: Sequence[int], closes_segme
     configs = describe_settings(session.cluster, Entity("topic", topic), session.deadline, (_LAG,))
     has_lag = any(config.name == _LAG and config.value != "0" for config in configs)
     if not closes_segments:
-        chosen = "".join(f" --partition {number}" for number in numbers) if len(numbers) <= 10 else ""
+        chosen = [word for number in numbers for word in ("--partition", number)] if len(numbers) <= 10 else []
         reason = "this cluster does not compact the active segment" + f" or records younger than {_LAG}" * has_lag
-        closing = f"run: logctl compact trigger {topic}{chosen} --close-segments"
+        closing = f"run: {Command(t'compact trigger {topic} {chosen} --close-segments').line}"
         if obstacle := marker_obstacle(session.cluster, [topic], session.deadline):
             reason += f", and {obstacle.reason}"
             closing = f"{obstacle.grant}, then {closing}" if obstacle.grant else "write a record to each partition"
@@ -312,7 +313,7 @@ def _unchecked(topic: str, partitions: Iterable[TopicPartition]) -> Iterator[Rem
             f"old records may remain in {partitions_text(numbers)} of topic {topic}: "
             "the records cannot be read, or are too many to compare all keys"
         )
-        advice = f"to check a key, run: logctl record consume {topic} --key KEY"
+        advice = f"to check a key, run: {Command(t'record consume {topic} --key KEY').line}"
         yield Remains(warning("unknown", message, advice, topic=topic, partitions=numbers))
 
 
@@ -436,10 +437,11 @@ def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str,
         wanted[topic] = {**before[topic], **{name: now.get(name) for name in others}}
         if others:
             sentence = (
-                f"{' and '.join(others)} of topic {topic} changed while `logctl compact trigger` was running; "
-                f"the new {'value is' if len(others) == 1 else 'values are'} kept"
+                f"{' and '.join(others)} of topic {topic} changed while `compact trigger` was running; the "
+                f"new {'value is' if len(others) == 1 else 'values are'} kept"
             )
-            outcomes[topic] = OperationFailed(sentence, f"run `logctl topic describe {topic}` to check the settings")
+            hint = f"run {Command(t'topic describe {topic}')} to check the settings"
+            outcomes[topic] = OperationFailed(sentence, hint)
     changed = change_settings(session, _edits(wanted), False) if wanted else {}
     triggers = open_triggers(session.cluster)
     for (_, topic), error in changed.items():
@@ -473,12 +475,14 @@ class RestoreCleaning(NamedTuple):
             if fault := journal_to_read(session.cluster).fault:
                 raise Declined(
                     f"the old settings of topic {topic} may be in the shared journal, which cannot be read: {fault}",
-                    "repeat the command when you can read the journal, or set the values with `logctl config set`",
+                    f"repeat the command when you can read the journal, or set the values with {Command('config set')}",
                 )
             if self.topics:
                 triggers[topic] = UNKNOWN_TRIGGER
             else:
-                session.front_end.warn(f"{_unknown_text(topic)}; `logctl compact restore {topic}` removes both values")
+                session.front_end.warn(
+                    f"{_unknown_text(topic)}; {Command(t'compact restore {topic}')} removes both values"
+                )
         for topic, trigger in triggers.items():
             if trigger.by and trigger.pid is not None and not self.topics:
                 session.front_end.warn(f"topic {topic} is left to the running trigger of {trigger.by}; {LEASE_ADVICE}")
@@ -518,12 +522,10 @@ class CloseTriggers(NamedTuple):
             changes.append(Change(resource, {"configs": now}, {"configs": wanted}))
             undo = Undo(
                 change_settings.name,
-                f"reapply the temporary compaction settings that `logctl compact trigger` set on topic {topic}",
+                f"reapply the temporary compaction settings that `compact trigger` set on topic {topic}",
                 _edits({topic: now}),
             )
-            sentence = (
-                f"restore the settings of topic {topic} changed by `logctl compact trigger` (plan id {trigger.plan_id})"
-            )
+            sentence = f"restore the settings of topic {topic} changed by `compact trigger` (plan id {trigger.plan_id})"
             if not trigger.plan_id:
                 sentence = f"remove {TEMPORARY_TEXT} from topic {topic}"
                 message = f"{_unknown_text(topic)}; the brokers' defaults will apply"
@@ -536,7 +538,7 @@ class CloseTriggers(NamedTuple):
             steps.append(Step(restore.name, sentence, arguments, risk, (resource,), undo))
             kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]
             for name in kept:
-                message = f"{name} of topic {topic} changed after `logctl compact trigger` ran; the new value is kept"
+                message = f"{name} of topic {topic} changed after `compact trigger` ran; the new value is kept"
                 consequences.append(warning("newer-value-kept", message, topic=topic, setting=name))
         notes = () if steps else ("the journal has no topic settings of a trigger that need to be restored",)
         title = "restore compaction settings"

@@ -56,6 +56,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import TEAM_TOPICS, unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, refusal_in
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, refuse_regexes, report_patterns
 from logctl.wire import errors
@@ -207,7 +208,7 @@ def _refuse_others(
 ) -> None:
     others = [name for name in topics if name not in compacted and name not in (failures or {})]
     if others:
-        hint = f"to enable compaction, run `logctl config append --topic {others[0]} cleanup.policy=compact`"
+        hint = f"to enable compaction, run {Command(t'config append --topic {others[0]} cleanup.policy=compact')}"
         raise OperationFailed(f"topic {others[0]} is not compacted: its cleanup.policy lacks 'compact'", hint)
 
 
@@ -297,11 +298,12 @@ class CompactNow(NamedTuple):
             for number in self.partitions:
                 if (name, number) not in chosen:
                     raise OperationFailed(
-                        f"topic {name} has no partition {number}", "run `logctl partition list` to list the partitions"
+                        f"topic {name} has no partition {number}",
+                        f"run {Command('partition list')} to list the partitions",
                     )
         leaderless = [place for place in chosen if cluster.leaders[place].node_id < 0]
         if leaderless:
-            hint = "run `logctl partition list --offline` to find the brokers to start"
+            hint = f"run {Command('partition list --offline')} to find the brokers to start"
             where = place_text(leaderless[0])
             raise OperationFailed(f"partition {where} has no leader, so it cannot be compacted", hint)
         settings = {
@@ -371,16 +373,16 @@ class TriggerCompaction(NamedTuple):
         consequences = [
             warning(
                 "temporary-values-stay",
-                f"topic {name} already has {TEMPORARY_TEXT}, which `logctl compact trigger` normally sets only "
+                f"topic {name} already has {TEMPORARY_TEXT}, which `compact trigger` normally sets only "
                 "temporarily, and will keep these values after the compaction",
-                f"if an interrupted trigger set them, run `logctl compact restore {name}`, if possible on the machine "
-                "of that trigger",
+                f"if an interrupted trigger set them, run {Command(t'compact restore {name}')}, if possible on the "
+                "machine of that trigger",
                 topic=name,
             )
             for name in topics
             if before[name] == TEMPORARY
         ]
-        message = "if this command is killed, run `logctl compact restore` to restore the topic settings"
+        message = f"if this command is killed, run {Command('compact restore')} to restore the topic settings"
         consequences.append(warning("restore-after-kill", message, topics=topics))
         return Plan(f"compact {what}", changes, (step,), wants=self.wants()).with_consequences(consequences)
 
@@ -433,7 +435,7 @@ def _trigger(session: Session, places: Sequence[TopicPartition], waits: bool) ->
 def _still_running(topic: str, sizes: LogSizes) -> str:
     before = sizes.total_before(topic)
     size = "" if before is None else f"the topic's size was {size_text(before)}; "
-    return triggered(topic, f"{size}compaction is not done yet: `logctl compact watch {topic}` shows the result")
+    return triggered(topic, f"{size}compaction is not done yet: {Command(t'compact watch {topic}')} shows the result")
 
 
 def _explain(
@@ -485,7 +487,7 @@ def _until_clean(
     partly_done = {key.topic for key in ends.keys() - left.keys() - failed.keys()}
     for key in (key for key in (*left, *failed) if key.topic not in partly_done):
         where = f"partition {place_text(key.place)} on broker {key.broker}"
-        hint = f"compaction continues on the broker; run `logctl compact status {key.topic}` to check it"
+        hint = f"compaction continues on the broker; run {Command(t'compact status {key.topic}')} to check it"
         outcomes[compaction_of(key.topic)] = (
             OperationFailed(f"{where} cannot be compacted: {failed[key]}")
             if key in failed

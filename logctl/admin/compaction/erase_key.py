@@ -20,6 +20,7 @@ from logctl.admin.compaction.key_search import KeySearchResult, key_bytes, key_t
 from logctl.admin.compaction.replicas import partitions_text
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound, OperationFailed
 from logctl.security.secrets import Secret
 
@@ -91,10 +92,10 @@ def refuse_topic(topic: str, settings: Mapping[str, str]) -> None:
     if "true" in (settings.get("remote.storage.enable"), settings.get("confluent.tier.enable")):
         raise OperationFailed(
             f"topic {topic} uses tiered storage, whose segments cannot be checked for the key",
-            "copy the other records to a new topic with `logctl record copy`, and delete this topic",
+            f"copy the other records to a new topic with {Command('record copy')}, and delete this topic",
         )
     if lag_ms := int(settings.get(_LAG, "0")):
         raise OperationFailed(
             f"topic {topic} keeps a deleted key's values for at least {duration_text(lag_ms)} ({_LAG})",
-            f"run `logctl config set --topic {topic} {_LAG}=0`, erase the key, and undo that change",
+            f"run {Command(t'config set --topic {topic} {_LAG}=0')}, erase the key, and undo that change",
         )

@@ -17,7 +17,7 @@ from logctl.client.admin.transactions import is_id_denied
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.common.system import shell_words
+from logctl.common.advice import Command
 from logctl.security.acl import AclOperation
 
 TRANSACTIONAL_PREFIX: Final = "logctl-compact-"
@@ -38,15 +38,14 @@ def marker_obstacle(cluster: Cluster, topics: Sequence[str], deadline: Deadline)
     granted = topic_operations(cluster, topics, deadline)
     options_by_resource = {}
     if denied := [topic for topic, bits in granted.items() if bits >= 0 and not bits >> AclOperation.WRITE & 1]:
-        options_by_resource[with_noun("topic", denied)] = " ".join(f"--topic {topic}" for topic in denied)
+        options_by_resource[with_noun("topic", denied)] = [word for topic in denied for word in ("--topic", topic)]
     if cluster.offers("DescribeTransactions") and is_id_denied(cluster, _new_id(), deadline):
-        options = f"--transactional-id {TRANSACTIONAL_PREFIX} --pattern prefixed"
+        options = ["--transactional-id", TRANSACTIONAL_PREFIX, "--pattern", "prefixed"]
         options_by_resource[f"the transactional ids {TRANSACTIONAL_PREFIX}*"] = options
     if not options_by_resource:
         return None
-    principal = shell_words.join([cluster.client.principal or "User:NAME"])
-    grant = f"logctl acl grant --principal {principal} --operation write"
-    commands = " and ".join(f"`{grant} {options}`" for options in options_by_resource.values())
+    grant = ["--principal", cluster.client.principal or "User:NAME", "--operation", "write"]
+    commands = " and ".join(str(Command(t"acl grant {grant} {options}")) for options in options_by_resource.values())
     return MarkerObstacle(
         f"the write permission on {' and on '.join(options_by_resource)} is missing",
         f"ask an administrator to run {commands}",

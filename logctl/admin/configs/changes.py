@@ -19,7 +19,7 @@ from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.effects import setting_change, setting_effects
-from logctl.admin.configs.listing import LIST_HINT
+from logctl.admin.configs.listing import list_hint
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import (
@@ -39,8 +39,8 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.client.setting_releases import release_hint
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
-from logctl.common.system.shell_words import quote
 from logctl.security.secrets import Secret, looks_secret
 
 
@@ -153,7 +153,7 @@ class _Part:
         if config.type not in ("list", "unknown"):
             raise OperationFailed(
                 f"{name} is not a list setting, so entries cannot be appended or subtracted",
-                "run `logctl config set` to replace the setting's whole value",
+                f"run {Command('config set')} to replace the setting's whole value",
             )
         held = config.value if config.is_set else config.default
         return None if held is None else entries_of(held)
@@ -244,7 +244,7 @@ class _Part:
         """Raises OperationFailed for a setting that is to be taken away, or entries of it, and that does not exist."""
         for name, edit in self.edits.items():
             if (edit is None or isinstance(edit, Subtract)) and not self._is_listed(name):
-                hint = self._near(name) or LIST_HINT
+                hint = self._near(name) or list_hint()
                 raise OperationFailed(f"{self.entity} {self.entity.has} no setting {name}", hint)
 
     def _without_prefix(self, name: str) -> str:
@@ -370,11 +370,11 @@ def _restart_hint(entity: Entity, edits: Mapping[str, Any]) -> str:
     words = []
     for name, edit in edits.items():
         value = edit if isinstance(edit, str) and not looks_secret(name) else "VALUE"
-        words.append(f"--unset {quote(name)}" if edit is None else f"-c {quote(f'{name}={value}')}")
+        words += ["--unset", name] if edit is None else ["-c", f"{name}={value}"]
     nodes = "--rolling" if entity.broker is None else entity.broker
     return (
-        f"for the nodes of `logctl up`, run `logctl node restart {nodes} {' '.join(words)}`; for other nodes, change "
-        "their settings files, with `logctl node install` if that command set them up"
+        f"for the nodes of `logctl up`, run {Command(t'node restart {nodes} {words}')}; for other nodes, change "
+        f"their settings files, with {Command('node install')} if that command set them up"
     )
 
 

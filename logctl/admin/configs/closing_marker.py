@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
+from logctl.common.advice import Command
 from logctl.common.errors import Unsupported
 from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked, is_sealed
 
@@ -50,8 +51,8 @@ class Marker(NamedTuple):
     def explanation(self, topic: str) -> str:
         """Return why the topic refuses writes, and what to do."""
         return (
-            f"topic {topic} is closed for its {self.purpose_text}, so producers get {self.error_name}; "
-            "if that command has stopped, `logctl cluster health` shows how to finish it or reopen the topic"
+            f"topic {topic} is closed for its {self.purpose_text}, so producers get {self.error_name}; if that "
+            f"command has stopped, {Command('cluster health')} shows how to finish it or reopen the topic"
         )
 
 

@@ -14,6 +14,7 @@ from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicTransition
 from logctl.admin.configs.losses import record_losses
 from logctl.admin.listings.units import size_text
 from logctl.client.admin.configs import OF_A_MOVE, Entity
+from logctl.common.advice import Command
 from logctl.common.amounts import is_byte_rate, is_small_rate, small_rate_warning
 from logctl.tier.names import TOPIC_SWITCH
 
@@ -76,5 +77,5 @@ def local_size_warnings(topic: str, values: Mapping[str, str | None]) -> Iterato
             f"({size_text(int(segment))}): only closed segments are uploaded and removed, so each partition can keep "
             f"up to {size_text(int(segment))} on the disks alone"
         )
-        advice = f"lower the segment size with `logctl config set --topic {topic} segment.bytes=SIZE`"
+        advice = f"lower the segment size with {Command(t'config set --topic {topic} segment.bytes=SIZE')}"
         yield warning("local-size-below-segment", message, advice, topic=topic)

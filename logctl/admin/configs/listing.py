@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
+from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
 from logctl.admin.listings.setting_values import readable_value
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.client.admin.configs import Config, Entity
-
-LIST_HINT: Final = "to list the settings, run `logctl config list --all` with --topic NAME, --broker ID or the like"
 
 
 class LayerItem(TypedDict):
@@ -137,3 +136,7 @@ def with_readable_values(view: View) -> View:
 
     with_unit = raw._replace(cell=cell, value=raw.value or raw.cell)
     return view._replace(columns=[with_unit if column is raw else column for column in view.columns])
+
+
+def list_hint() -> str:
+    return f"to list the settings, run {Command('config list --all')} with --topic NAME, --broker ID or the like"

@@ -22,6 +22,7 @@ from logctl.admin.records.last_write import newest_timestamps
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition, by_topic, list_offsets, ranges
+from logctl.common.advice import Command
 
 _POLICY: Final = "cleanup.policy"
 _LAG: Final = "min.compaction.lag.ms"
@@ -173,12 +174,13 @@ def temporary_value_consequences(plan: Plan, session: Session) -> Iterator[Conse
         for name in names:
             if trigger and (own := trigger.before.get(name)) != TEMPORARY[name]:
                 message = (
-                    f"{name}={TEMPORARY[name]} on topic {topic} is a temporary value of `logctl compact trigger`, "
+                    f"{name}={TEMPORARY[name]} on topic {topic} is a temporary value of `compact trigger`, "
                     f"which {'was interrupted' if trigger.pid is None else 'is running'}: the new value stays, but an "
                     "undo of this change would set the temporary value permanently"
                 )
-                back = f"unset --topic {topic} {name}" if own is None else f"set --topic {topic} {name}={own}"
-                advice = f"to return to the value from before the trigger, run `logctl config {back}`"
+                verb, back = ("unset", name) if own is None else ("set", f"{name}={own}")
+                command = Command(t"config {verb} --topic {topic} {back}")
+                advice = f"to return to the value from before the trigger, run {command}"
                 yield warning("temporary-value", message, advice, topic=topic, setting=name)
 
 
@@ -225,13 +227,13 @@ def _held(
     whole, stable = (ranges(cluster, partitions, committed, session.deadline) for committed in (False, True))
     if behind := sum(whole[partition].end - stable[partition].end for partition in partitions):
         message = f"{counted(behind, 'record')} of topic {topic} cannot be compacted until open transactions end"
-        advice = "`logctl txn list` shows the transactions"
+        advice = f"{Command('txn list')} shows the transactions"
         waits.append(note("compaction-waits", message, advice, topic=topic, records=behind, cause="last stable offset"))
     if lag_ms := _whole_number(settings.get(_LAG)):
         young = _offsets_at_age(session, partitions, lag_ms)
         if records := sum(whole[partition].end - offset for partition, offset in young.items() if offset >= 0):
             message = f"{counted(records, 'record')} of topic {topic} must wait for {_LAG} ({duration_text(lag_ms)})"
-            advice = f"to compact them now, run `logctl config set --topic {topic} {_LAG}=0`"
+            advice = f"to compact them now, run {Command(t'config set --topic {topic} {_LAG}=0')}"
             waits.append(note("compaction-waits", message, advice, topic=topic, records=records, cause=_LAG))
     total = sum(end - first for first, end in whole.values())
     return waits, next((entry for entry in waits if entry.fields["records"] >= total), None)

@@ -120,7 +120,7 @@ def dead_letter_consequences(plan: Plan, session: Session) -> Iterator[Consequen
         advice = (
             hint
             if is_named or checked.fault == "compacted"
-            else f"first change or unset {TOPIC_SETTING} with `logctl config`"
+            else f"first change or unset {TOPIC_SETTING} with `config set` or `config unset`"
         )
         yield warning(DEAD_LETTERS_DROPPED, message, advice, groups=groups, topic=checked.name, fault=checked.fault)
 

@@ -30,6 +30,7 @@ from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.producing.auto_created import creates_topics
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 _TOPICS_SHOWN: Final = 20
@@ -68,7 +69,7 @@ def deleted_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequ
 
 def _later_records(topic: str, records: int) -> Consequence:
     message = f"topic {topic} would be deleted with up to {counted(records, 'record')} written since its creation"
-    advice = f"keep the topic, or first copy its records: logctl record copy {topic} TARGET --create"
+    advice = f"keep the topic, or first copy its records: {Command(t'record copy {topic} TARGET --create').line}"
     return warning("later-records-deleted", message, advice, topic=topic, records=records)
 
 

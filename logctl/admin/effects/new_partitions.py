@@ -10,6 +10,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.unread_records import GroupPositions, groups_text
 from logctl.client.admin.group_kinds import SHARE, Group
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.topics.group_starts import TopicGrowth
@@ -46,7 +47,7 @@ def _at_risk(growth: TopicGrowth, reason: str, groups: Sequence[Group]) -> Conse
     )
     advice = "afterwards, run the reset that the result gives"
     if are_shares:
-        advice = "first run `logctl config set --group GROUP share.auto.offset.reset=earliest`"
+        advice = f"first run {Command('config set --group GROUP share.auto.offset.reset=earliest')}"
     elif growth.start_groups == "empty" and groups[0].members:
         advice = "use `--start-groups all` of `topic alter` or `state apply`, or the reset that the result gives"
     return warning("first-records-skipped", message, advice, topic=growth.topic, groups=names)

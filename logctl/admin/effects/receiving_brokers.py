@@ -20,6 +20,7 @@ from logctl.admin.listings.wording import with_noun
 from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.partitions.partitions import partitions_now
 from logctl.client.admin.configs import Entity
+from logctl.common.advice import Command
 
 LEADER_DELETES_RECORDS: Final = "leader-deletes-records"
 _SETTINGS: Final = (*LIMITS, POLICY)
@@ -84,7 +85,8 @@ def handover_warnings(handovers: set[tuple[str, int, int]], reader: TopicReader)
             f"broker {receiver} will permanently delete records of {with_noun('topic', list(leaders))} that the "
             f"present leader keeps: broker {receiver} has {setting}={lower} and broker {leader} has {setting}={kept}"
         )
-        advice = f"first make the brokers agree, such as with `logctl config set --broker {receiver} {setting}={kept}`"
+        agree = Command(t"config set --broker {receiver} {setting}={kept}")
+        advice = f"first make the brokers agree, such as with {agree}"
         fields = {"broker": receiver, "setting": setting, "value": lower, "topics": list(leaders)}
         yield warning("receiver-deletes-records", message, advice, **fields)._replace(urgency=Urgency.FIRST)
 

@@ -14,7 +14,7 @@ from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.journal.team_topics import JOURNAL_TOPIC
 from logctl.admin.topics.changes import INTERNAL_TOPIC
 from logctl.admin.topics.service_topics import service_topics
-from logctl.common.system.shell_words import quote
+from logctl.common.advice import Command
 from logctl.tier.names import METADATA_TOPIC
 
 _POLICY: Final = "cleanup.policy"
@@ -63,7 +63,7 @@ def application_topic_consequences(plan: Plan, session: Session) -> Iterator[Con
 
 
 def reset_advice(application: str) -> str:
-    return f"first stop the application, and have it rebuild its state: logctl stream reset {quote(application)}"
+    return f"first stop the application, and have it rebuild its state: {Command(t'stream reset {application}').line}"
 
 
 def _of_grown_inputs(topics: set[str], session: Session) -> Iterator[Consequence]:

@@ -19,6 +19,7 @@ from logctl.admin.topics.min_isr import tolerance_text
 from logctl.client.admin.configs import topic_configs
 from logctl.client.description import Support, Trait, description_of
 from logctl.client.positions import ranges
+from logctl.common.advice import Command
 
 _MIN_ISR: Final = "min.insync.replicas"
 _BATCH_LIMITS: Final = ("max.message.bytes", "segment.bytes")
@@ -135,7 +136,7 @@ def compacted_growth_consequences(plan: Plan, session: Session) -> Iterator[Cons
             f"topic {topic} is compacted and holds up to {counted(records, 'record')}: with {new} partitions, about "
             f"{_moved_share(old, new):.0%} of its keys move, and no later value or tombstone replaces their old values"
         )
-        advice = "create a topic with more partitions, and fill it with `logctl record copy`"
+        advice = f"create a topic with more partitions, and fill it with {Command('record copy')}"
         yield warning("keys-split", message, advice, topic=topic, records=records)
 
 

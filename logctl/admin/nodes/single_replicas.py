@@ -79,7 +79,11 @@ def _numbers_text(numbers: Sequence[int]) -> str:
     return ",".join(map(str, ordered))
 
 
-def _readers(cluster: Cluster, brokers: Collection[int], lost: Mapping[str, list[int]]) -> tuple[dict[str, list[str]], bool]:
+def _readers(
+    cluster: Cluster,
+    brokers: Collection[int],
+    lost: Mapping[str, list[int]],
+) -> tuple[dict[str, list[str]], bool]:
     """Return the groups with offsets in the partitions, each with the options that select those partitions, and
     whether all groups were read."""
     failures: dict[str, LogctlError] = {}

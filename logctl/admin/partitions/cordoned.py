@@ -9,6 +9,7 @@ from logctl.admin.listings.wording import with_noun
 from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 _PLACEMENT_ERRORS = ("INVALID_REPLICATION_FACTOR", "INVALID_REPLICA_ASSIGNMENT")
@@ -27,7 +28,7 @@ def cordon_sentence(brokers: Collection[int]) -> str:
 
 
 def lifting_advice(broker: int) -> str:
-    return f"`logctl config unset --broker {broker} cordoned.log.dirs` lifts the cordon of broker {broker}"
+    return f"{Command(t'config unset --broker {broker} cordoned.log.dirs')} lifts the cordon of broker {broker}"
 
 
 def explain_placement(errors: Iterable[LogctlError | None], cluster: Cluster, deadline: Deadline) -> None:

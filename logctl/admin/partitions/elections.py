@@ -26,11 +26,10 @@ from logctl.admin.partitions.partitions import named_partitions, parse_place, pa
 from logctl.client.admin.partitions import elect_leaders
 from logctl.client.capabilities import need
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 
 _NAMED_AT_MOST: Final = 5
-_IN_SYNC: Final = "run `logctl partition list --no-preferred-leader` to see the in-sync replicas"
-_HOPE: Final = f"{_IN_SYNC}; start the offline brokers"
 
 
 class ElectArguments(TypedDict):
@@ -87,7 +86,9 @@ class Elect(NamedTuple):
             return Plan(title, notes=self._already(chosen))
         if len(hopeless) == len(candidates):
             reasons = "; ".join(entry.message for entry in unelected[:_NAMED_AT_MOST])
-            raise OperationFailed(f"no leader can be elected: {reasons}", _HOPE)
+            raise OperationFailed(
+                f"no leader can be elected: {reasons}", f"{_in_sync_hint()}; start the offline brokers"
+            )
         named = self.places is not None
         elected = {place: partition for place, partition in candidates.items() if named or place not in hopeless}
         resources = tuple(_resource(place) for place in elected)
@@ -225,14 +226,18 @@ def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, A
         session.cluster, ElectionType[arguments["kind"].upper()].value, partitions, session.deadline
     )
     for error in filter(None, refusals.values()):
-        error.hint = _HINTS.get(error.kafka_name or "", "")
+        error.hint = _hint(error.kafka_name)
     return {_resource(partition): error for partition, error in refusals.items()}
 
 
-_HINTS: Final = {
-    "PREFERRED_LEADER_NOT_AVAILABLE": _IN_SYNC,
-    "ELIGIBLE_LEADERS_NOT_AVAILABLE": "start a broker that has a replica of the partition, and try again",
-}
+def _hint(kafka_name: str) -> str:
+    if kafka_name == "ELIGIBLE_LEADERS_NOT_AVAILABLE":
+        return "start a broker that has a replica of the partition, and try again"
+    return _in_sync_hint() if kafka_name == "PREFERRED_LEADER_NOT_AVAILABLE" else ""
+
+
+def _in_sync_hint() -> str:
+    return f"run {Command('partition list --no-preferred-leader')} to see the in-sync replicas"
 
 
 PARTITION_KIND: Final = ResourceKind(

@@ -19,6 +19,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, PartitionReassignment
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matches
 
@@ -217,7 +218,7 @@ def select_places(
     for name, own in places.items():
         if found[name] and set(own or ()) != set(others) and (absent := sorted(set(own or ()) - found[name])):
             raise UsageError(
-                f"topic {name} has no partition {absent[0]}", "list the partitions with `logctl partition list`"
+                f"topic {name} has no partition {absent[0]}", f"list the partitions with {Command('partition list')}"
             )
     return [place for place in existing if place[1] in (wanted[place[0]] or place[1:])]
 

@@ -26,6 +26,7 @@ from logctl.admin.quotas.quotas import (
     observe_quotas,
     subject_from,
 )
+from logctl.common.advice import Command
 from logctl.security.quotas import CLIENT_ID, IP, USER, QuotaEntity, address, client, normalized, precedence
 
 QUOTA_UNUSED: Final = "quota-unused"
@@ -189,11 +190,11 @@ def _limits_all_producers(subject: Subject, limits: Mapping[str, float | None]) 
 
 
 def _of_all_producers(subject: Subject) -> Consequence:
-    flags = " ".join(f"--{kind.removesuffix('-id')}-defaults" for kind, _ in subject.parts)
+    flags = [f"--{kind.removesuffix('-id')}-defaults" for kind, _ in subject.parts]
     return warning(
         "all-producers-limited",
         "this default quota limits ALL producers without a quota of their own, on every topic",
-        f"to lift the limit: logctl quota unset producer_byte_rate {flags}",
+        f"to lift the limit: {Command(t'quota unset producer_byte_rate {flags}').line}",
         entity=str(subject),
     )
 

@@ -178,7 +178,7 @@ def _command_for_batch(subject: Subject, batch_bytes: int, window_s: int) -> str
 
 def _set_command(subject: Subject, limits: Mapping[str, float]) -> str:
     typed = {key: typed_limit(key, value) for key, value in limits.items()}
-    return find("quota", "set").command_line({"limits": typed, **subject_arguments(subject)})
+    return find("quota", "set").advised({"limits": typed, **subject_arguments(subject)}).line
 
 
 def _rates(seen: SeenClient, key: str) -> TrafficRates:

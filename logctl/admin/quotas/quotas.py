@@ -25,6 +25,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, or_near
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.common.errors import LogctlError, UsageError
 from logctl.security.quotas import normalized
@@ -179,7 +180,9 @@ def parse_limit(key: str, text: str) -> float:
     if value is None:
         raise UsageError(f"{key}: {text!r} is not {hint}")
     if value <= 0 or not math.isfinite(value):
-        raise UsageError(f"{key}: the limit {text!r} must be above zero", "run `logctl quota unset` to remove a limit")
+        raise UsageError(
+            f"{key}: the limit {text!r} must be above zero", f"run {Command('quota unset')} to remove a limit"
+        )
     return value
 
 

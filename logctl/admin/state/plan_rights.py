@@ -14,8 +14,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.admin.state.files import Declared
 from logctl.client.admin.cluster import cluster_operations, topic_operations
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
-from logctl.common.system import shell_words
 
 
 class _Need(NamedTuple):
@@ -49,12 +49,12 @@ def name_missing_rights(error: AccessDenied, session: Session, declared: Declare
         on_topics = topic_operations(cluster, names, session.deadline) if names else {}
     except LogctlError:
         return
-    grant, hints = ["logctl", "acl", "grant", "--principal", cluster.client.principal or "User:NAME"], []
+    grant, hints = ["--principal", cluster.client.principal or "User:NAME"], []
     for need in _NEEDS:
         rights, commands, caution = [], [], ""
         for operations, resources, options in _missing_rights(need, declared, on_cluster, on_topics):
             rights.append(f"{join_names(operations)} on {resources}")
-            commands.append(f"`{shell_words.join([*grant, *_repeated('--operation', operations), *options])}`")
+            commands.append(str(Command(t"acl grant {[*grant, *_repeated('--operation', operations), *options]}")))
             if "--cluster" in options and "alter-configs" in operations:
                 caution = _WIDE_RIGHT
         if rights:

@@ -56,6 +56,7 @@ from logctl.client.positions import (
     ranges,
 )
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.times import parse_time_ms, seconds_hint
 from logctl.wire.primitives import ZERO_UUID, uuid_text
@@ -168,7 +169,7 @@ def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
     if state is None:
         raise NotFound(
             f"partition {place[1]} of topic {place[0]} does not exist",
-            "run `logctl topic describe` to list the partitions",
+            f"run {Command('topic describe')} to list the partitions",
         )
     return state
 

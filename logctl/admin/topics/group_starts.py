@@ -43,8 +43,8 @@ from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.description import Trait, has_trait
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
-from logctl.common.system import shell_words
 from logctl.security.acl import AclOperation
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ class TopicGrowth(NamedTuple):
         """Return the command that moves groups to the start of the new partitions."""
         scope = f"{self.topic}:{','.join(map(str, self.numbers))}"
         arguments = {"groups": groups, "topic": [scope], "to_earliest": True, "remove_members": True}
-        return find("group", "reset").command_line(arguments).replace(" reset ", " reset -y ", 1)
+        return Command(t"group reset -y {find('group', 'reset').advised(arguments).words[2:]}").line
 
 
 class GrowthReaders(NamedTuple):
@@ -142,10 +142,8 @@ def _grant_command(session: Session) -> str:
     """Return the command that lets this user start running groups."""
     access = session.connection_settings.access
     user = access.login.user if access and access.login else None
-    return (
-        f"logctl acl add --principal {shell_words.quote('User:' + (user or 'NAME'))} "
-        f"--transactional-id {_TRANSACTIONAL_PREFIX} --pattern prefixed --operation write"
-    )
+    ids = ["--transactional-id", _TRANSACTIONAL_PREFIX, "--pattern", "prefixed"]
+    return Command(t"acl grant --principal User:{user or 'NAME'} {ids} --operation write").line
 
 
 class GroupStarter:

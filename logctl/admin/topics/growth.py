@@ -20,6 +20,7 @@ from logctl.client.admin.topics import (
     create_partitions,
 )
 from logctl.client.names import check_name, unknown_topics
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.tier.names import METADATA_TOPIC
 
@@ -86,13 +87,13 @@ class AddPartitions(NamedTuple):
             raise OperationFailed(
                 f"partition {self.name}:0 is being moved, and brokers would give each new partition as many replicas "
                 f"as its old and new replicas together ({len(topic.partitions[0].replicas)})",
-                "add the partitions when `logctl reassign status` shows that the move has ended",
+                f"add the partitions when {Command('reassign status')} shows that the move has ended",
             )
         if snapshot.fixes_coordinator_topics and self.name in _OF_COORDINATORS:
             raise OperationFailed(
                 f"the partition count of {self.name} cannot be changed: coordinators find the state of a group or a "
                 "transactional id by that count",
-                "to spread the coordinators over more brokers, move partitions with `logctl reassign move`",
+                f"to spread the coordinators over more brokers, move partitions with {Command('reassign move')}",
             )
         there = Resource("topic", self.name)
         change = Change(there, {"partitions": have}, {"partitions": self.total})
@@ -125,7 +126,7 @@ def _growth_effects(arguments: AddPartitionsArguments, context: StepContext) -> 
     name = arguments["name"]
     if name in _LOST_BY_GROWTH:
         message = f"{_LOST_BY_GROWTH[name]}, and partitions cannot be removed"
-        advice = "to spread the topic over more brokers, move its partitions with `logctl reassign move`"
+        advice = f"to spread the topic over more brokers, move its partitions with {Command('reassign move')}"
         yield Effect(Risk.DESTRUCTIVE, warning("service-state", message, advice, topic=name), Resource("topic", name))
         return
     message = (

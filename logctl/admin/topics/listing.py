@@ -11,6 +11,7 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.listings.units import count_text, rate_text, size_text
 from logctl.admin.topics.usage_listing import TopicUsage, usage_lines
+from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Moves, Partition, Topic
@@ -324,7 +325,7 @@ def _headline(item: Mapping[str, Any]) -> str:
         f"replication factor {item['replication_factor'] or 'not reported'}",
         *(["internal"] if item["internal"] else []),
     ]
-    notes = {("retention.ms", HELD_RETENTION): " (a mirror holds the real value back: see `logctl mirror status`)"}
+    notes = {("retention.ms", HELD_RETENTION): f" (a mirror holds the real value back: see {Command('mirror status')})"}
     configs = "".join(
         f"  {name}={value}{notes.get((name, value), '')}\n" for name, value in sorted(item["configs"].items())
     )

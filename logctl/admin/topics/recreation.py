@@ -12,6 +12,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.changes.state_check import is_replaced
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import Command
 
 _WATCH_S: Final = 3.0
 _POLL_S: Final = 0.25
@@ -39,7 +40,7 @@ def check_deleted_topics(plan: Plan, session: Session) -> Iterator[Remains]:
             if is_replaced(deleted[name], topic.state()):
                 del deleted[name]
                 message = f"a client has created topic {name} again, with {counted(len(topic.partitions), 'partition')}"
-                advice = f"stop the topic's clients, then run: logctl topic delete {name}"
+                advice = f"stop the topic's clients, then run: {Command(t'topic delete {name}').line}"
                 yield Remains(warning("deleted-topic-exists", message, advice, topic=name))
         if watch.expired or written.isdisjoint(deleted):
             return

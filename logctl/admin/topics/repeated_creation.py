@@ -15,6 +15,7 @@ from logctl.admin.changes.state_check import agrees
 from logctl.client.admin.topics import CATCH_UP_S, CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError
 
 _PROBE_PREFIX_CHARS: Final = 240
@@ -23,7 +24,7 @@ _PROBE_PREFIX_CHARS: Final = 240
 def settle_creation(cluster: Cluster, creation: TopicCreation, refused: LogctlError, deadline: Deadline) -> Outcomes:
     """Return success if the existing topic is as requested, `refused` if it differs, and else an unknown outcome."""
     name = creation.name
-    resource, check = Resource("topic", name), f"check the topic with `logctl topic describe {name}`"
+    resource, check = Resource("topic", name), f"check the topic with {Command(t'topic describe {name}')}"
     try:
         snapshot = _once_visible(cluster, name, deadline)
         topic = snapshot.topics.get(name)

@@ -24,6 +24,7 @@ from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.client.admin.log_dirs import Directories, describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.tier.names import METADATA_TOPIC
 
@@ -59,7 +60,6 @@ class Sizes(NamedTuple):
     sample: LogSample = LogSample({}, {}, 0.0)
 
 
-_START: Final = "run `logctl node list` to find the offline brokers"
 _ASK_FOR_ALL_FROM: Final = 1000
 """So many partitions are asked about by asking about all: the names alone would be a large request."""
 
@@ -88,7 +88,9 @@ def _absent(topics: list[Topic], directories: Directories) -> dict[str, LogctlEr
     """Return an error for each offline broker that has replicas of the topics."""
     having = {broker for topic in topics for partition in topic.partitions for broker in partition.replicas}
     return {
-        f"broker {broker}": Unreachable(f"broker {broker} has replicas of the selected topics but is offline", _START)
+        f"broker {broker}": Unreachable(
+            f"broker {broker} has replicas of the selected topics but is offline", _start_hint()
+        )
         for broker in sorted(having.difference(directories.brokers))
     }
 
@@ -131,3 +133,7 @@ def _size_of(topic: Topic, held: dict[int, _Held], certain: set[int]) -> TopicSi
         is_whole and certain.issuperset(having),
         [BrokerSize(broker=broker, replicas=having[broker], size_bytes=sizes.get(broker)) for broker in sorted(having)],
     )
+
+
+def _start_hint() -> str:
+    return f"run {Command('node list')} to find the offline brokers"

@@ -11,6 +11,7 @@ from logctl.client.consuming.span_reader import PartitionUnreadable
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import Declined, OperationFailed
 from logctl.tier.catalogue import SegmentCatalogue
 from logctl.tier.events import decode_event, stored_values
@@ -65,7 +66,7 @@ class MetadataFollower:
             offset = self._offsets.get(place, 0)
             raise OperationFailed(
                 f"partition {place[1]} of {METADATA_TOPIC} cannot be read from offset {offset}: {error}",
-                f"inspect the unreadable remote log metadata with `logctl record consume {METADATA_TOPIC}`",
+                f"inspect the unreadable remote log metadata with {Command(t'record consume {METADATA_TOPIC}')}",
             ) from None
 
 
@@ -80,6 +81,6 @@ def deletion_refusal(cluster: Cluster, deadline: Deadline) -> Declined | None:
     return Declined(
         f"topic {METADATA_TOPIC} still lists {counted(count, 'remote segment')}; without the topic, "
         "brokers could neither read nor delete these segments in remote storage",
-        "delete the tiered topics or run `logctl tier disable --delete`, and wait until the brokers have deleted the "
-        "remote segments; `logctl tier status` shows failed deletions",
+        f"delete the tiered topics or run {Command('tier disable --delete')}, and wait until the brokers have deleted "
+        f"the remote segments; {Command('tier status')} shows failed deletions",
     )

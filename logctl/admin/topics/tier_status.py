@@ -20,8 +20,8 @@ from logctl.client.admin.storage import describe_tiered_storage
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.routing import Cluster, leaderless, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, UsageError
-from logctl.common.system import shell_words
 from logctl.tier.names import TOPIC_SWITCH, VERIFY_COMMAND, TierTask
 from logctl.tier.store_url import parse_url
 from logctl.wire import errors
@@ -244,8 +244,8 @@ def _name_store_in_hints(response: DescribeTieredStorageResponse) -> None:
     except UsageError:
         return
     if url.names_server:
-        command = shell_words.join(["logctl", "tier", "verify", "--tier", url.text])
-        advice = f"`{command}`, if you trust the server in that URL with your storage credentials"
+        command = Command(t"tier verify --tier {url.text}")
+        advice = f"{command}, if you trust the server in that URL with your storage credentials"
         for failure in (
             failure for topic in response.topics for entry in topic.partitions for failure in entry.failures
         ):

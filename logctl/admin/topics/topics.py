@@ -28,6 +28,7 @@ from logctl.admin.changes.snapshot import (
 from logctl.client.deadline import Deadline
 from logctl.client.names import TEAM_TOPICS, legal, no_match, refuse_partitions, unknown_topics
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import (
     EVERYTHING,
@@ -242,7 +243,7 @@ def _select(selection: TopicSelection, snapshot: Snapshot, warn: Callable[[str],
     existing = snapshot.names or tuple(snapshot.topics)
     if selection.topic_id is not None and not chosen and not selection.missing_ok:
         raise OperationFailed(
-            f"no topic has the id {selection.topic_id}", "run `logctl topic list -o wide` to list the topic ids"
+            f"no topic has the id {selection.topic_id}", f"run {Command('topic list -o wide')} to list the topic ids"
         )
     if missing and not selection.missing_ok:
         if not chosen:

@@ -11,6 +11,7 @@ from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.client.admin.configs import Entity
+from logctl.common.advice import Command
 
 
 def trim_effects(arguments: Mapping[str, Any], context: StepContext) -> Iterator[Effect]:
@@ -20,7 +21,7 @@ def trim_effects(arguments: Mapping[str, Any], context: StepContext) -> Iterator
         loss = "keys whose newest record is deleted lose their only value"
         yield Effect(Risk.DESTRUCTIVE, resource=Resource("topic", topic), deletes=True)
         if is_compacted:
-            advice = f"`logctl compact trigger {topic}` keeps every key"
+            advice = f"{Command(t'compact trigger {topic}')} keeps every key"
             yield Effect(warning=warning("keys-trimmed", f"topic {topic} is compacted: {loss}", advice, topic=topic))
         elif is_compacted is None:
             message = f"the cleanup.policy of topic {topic} cannot be read: if the topic is compacted, {loss}"

@@ -21,6 +21,7 @@ from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import Config, Entity, describe_each, describe_settings
 from logctl.client.deadline import Deadline, wait_until
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, StalePlan
 from logctl.wire.primitives import uuid_text
 
@@ -81,7 +82,7 @@ def restoring_step(topic: str, compacted: CompactedTopic) -> Step:
 def check_policy_change(session: Session, topic: str, own: OwnSettings) -> None:
     """Raise StalePlan if the settings are no longer those of the plan, or the refusal to alter them."""
     if _without_temporary(_read_own(session, topic), own) != own:
-        hint = f"check the settings with `logctl config list --topic {topic}`, and repeat the command"
+        hint = f"check the settings with {Command(t'config list --topic {topic}')}, and repeat the command"
         raise StalePlan(f"{_POLICY} or the retention of topic {topic} has changed since the plan was made", hint)
     _alter(session, topic, TRIM_SETTINGS, dry=True)
 

@@ -11,6 +11,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, unit_of
 from logctl.admin.listings.units import count_text, duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.unread import UnreadCount
+from logctl.common.advice import Command
 
 _READERS_SHOWN: Final = 20
 
@@ -122,7 +123,9 @@ def usage_lines(usage: Mapping[str, Any]) -> list[str]:
     readers = usage["readers"]
     lines = [", ".join(figures), *map(_reader_line, readers[:_READERS_SHOWN])]
     if len(readers) > _READERS_SHOWN:
-        lines.append(f"read by {counted(len(readers) - _READERS_SHOWN, 'more group')}: see `logctl group lag --topic`")
+        lines.append(
+            f"read by {counted(len(readers) - _READERS_SHOWN, 'more group')}: see {Command('group lag --topic TOPIC')}"
+        )
     if usage.get("application"):
         lines.append(f"internal topic of the Kafka Streams application {usage['application']}")
     if not usage["readers_complete"]:

@@ -17,6 +17,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas.quotas import Quota, list_quotas, subject_arguments, subject_from
 from logctl.client.admin.tokens import list_tokens
 from logctl.client.connection.link import NotOffered
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 _USERS_SHOWN: Final = 10
@@ -123,7 +124,7 @@ def _belongings(
     for rule in read("ACLs", lambda: list_rules(cluster, Filter(), deadline)):
         if rule.principal in principals and rule not in revoked:
             argument = "deny_principal" if rule.permission == "deny" else "principal"
-            whole_principal = find("acl", "revoke").command_line({argument: [rule.principal]})
+            whole_principal = find("acl", "revoke").advised({argument: [rule.principal]}).line
             removal = acl_command("revoke", rule, with_host=True) if has_wanted_acls else whole_principal
             belongings.setdefault(rule.principal, []).append(_Belonging("ACL", str(rule), removal))
     for quota in _remaining(plan, read("quotas", lambda: list_quotas(cluster, deadline))):
@@ -135,7 +136,7 @@ def _belongings(
         expired = {expiry["token_id"] for expiry in expiries if expiry["period_ms"] < 0}
         for token in read("delegation tokens", lambda: list(list_tokens(cluster, deadline).values())):
             if token.owner in principals and token.token_id not in expired:
-                removal = f"logctl token expire {token.token_id}"
+                removal = Command(t"token expire {token.token_id}").line
                 belongings.setdefault(token.owner, []).append(_Belonging("token", token.token_id, removal))
     return belongings
 
@@ -155,4 +156,4 @@ def _remaining(plan: Plan, quotas: Sequence[Quota]) -> Iterator[Quota]:
 
 
 def _unset(quota: Quota) -> str:
-    return find("quota", "unset").command_line({"limits": list(quota.limits), **subject_arguments(quota.subject)})
+    return find("quota", "unset").advised({"limits": list(quota.limits), **subject_arguments(quota.subject)}).line

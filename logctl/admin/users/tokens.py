@@ -20,6 +20,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.client.admin.tokens import DelegationToken, create_token, list_tokens, set_token_expiry
 from logctl.client.deadline import Backoff
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, NotFound, OperationFailed, UsageError
 from logctl.common.files.text import reason
 from logctl.local import local_nodes
@@ -136,7 +137,7 @@ class ChangeTokenExpiry(NamedTuple):
 def _unknown(token_id: str) -> OperationFailed:
     return NotFound(
         f"delegation token {token_id} does not exist, or is not yours",
-        "run `logctl token list` to list your delegation tokens",
+        f"run {Command('token list')} to list your delegation tokens",
     )
 
 
@@ -151,7 +152,7 @@ def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outc
         token_id, hmac = create_token(cluster, wanted.owner, wanted.renewers, wanted.lifetime_ms, deadline)
     except DeadlineExceeded as lost:  # waiting cannot help: only the answer has the secret for the file
         lost.hint = (
-            "no token file was written: expire a new token that `logctl token list` shows, and repeat the command"
+            f"no token file was written: expire a new token that {Command('token list')} shows, and repeat the command"
         )
         return {Resource("token-file", wanted.path): lost}
     login = f'username="{token_id}" password="{b64encode(hmac).decode()}" tokenauth="true"'

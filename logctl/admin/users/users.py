@@ -24,6 +24,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AlreadyExists, NotFound, OperationFailed, UsageError
 from logctl.security.node_principal import NODE_USER
 from logctl.security.secret_sources import is_reference, resolve
@@ -169,7 +170,8 @@ class CreateUser(NamedTuple):
                 return self._unchanged(existing["mechanisms"])
             raise AlreadyExists(
                 f"user {self.name} already exists",
-                f"run `logctl user alter {self.name}` to change the password, or add --if-not-exists to keep the user",
+                f"run {Command(t'user alter {self.name}')} to change the password, or add --if-not-exists to keep the "
+                "user",
             )
         credential = self.credential
         mechanisms = [credential.mechanism] if credential.mechanism else default_mechanisms(snapshot)
@@ -195,7 +197,7 @@ class CreateUser(NamedTuple):
 
     def _unchanged(self, mechanisms: Iterable[str]) -> Plan:
         wanted = self.credential.mechanism
-        lacking = f"user {self.name} has no {wanted} password; add the password with `logctl user alter`"
+        lacking = f"user {self.name} has no {wanted} password; add the password with {Command('user alter')}"
         return Plan(
             f"create user {self.name}",
             notes=(f"user {self.name} already exists, and keeps its password",),
@@ -307,7 +309,7 @@ def _existing(snapshot: Snapshot, name: str) -> User:
 def unknown_user(name: str, existing: Iterable[str]) -> OperationFailed:
     """Return the refusal for a user that does not exist, with names that look alike."""
     near = " or ".join(near_names(name, existing))
-    hint = f"did you mean the user {near}?" if near else f"run `logctl user create {name}` to create the user"
+    hint = f"did you mean the user {near}?" if near else f"run {Command(t'user create {name}')} to create the user"
     return NotFound(f"user {name} does not exist", hint)
 
 

@@ -16,6 +16,7 @@ from logctl.cli.shell import options, output
 from logctl.cli.shell.command import cluster_command, reading
 from logctl.cli.shell.output import Format
 from logctl.client.deadline import now_ms
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
@@ -122,12 +123,12 @@ def unmute_command(
     from logctl.admin.journal.declarations import identified_cluster
 
     if everything == bool(cause):
-        raise UsageError("give either a cause or --all", "`logctl cluster mutes` lists the muted causes")
+        raise UsageError("give either a cause or --all", f"{Command('cluster mutes')} lists the muted causes")
     mutes = mutes_at(now_ms())
     names = [name for name in mutes.read(identified_cluster(session)) if everything or f" {cause} " in f" {name} "]
     mutes.remove(session.cluster, names)  # fails if the shared mutes are unknown
     if cause and not names:
-        raise OperationFailed(f"{cause!r} is not muted", "`logctl cluster mutes` lists the muted causes")
+        raise OperationFailed(f"{cause!r} is not muted", f"{Command('cluster mutes')} lists the muted causes")
     output.write("".join(f"unmuted '{neutral(name)}'\n" for name in names) or "no cause is muted\n")
 
 

@@ -79,10 +79,7 @@ class ShownCluster(NamedTuple):
     def command_line(self, command: str) -> str:
         """Return the line of a view or a form with the cluster's flags."""
         words = shell_words.split(command)[1:]
-        line = Command(t"{words}", self).line if words else ""
-        # A shell would cut the name at the NUL, and the command would change another resource.
-        has_nul = any("\0" in word for word in words)
-        return f"# for reference only, do not run (a shell cannot pass a NUL byte): {line}" if has_nul else line
+        return Command(t"{words}", self).line if words else ""
 
     def shown_command(self, command: str) -> str:
         """Return a command without the cluster's flags, which the header already names."""

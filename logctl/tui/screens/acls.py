@@ -54,7 +54,7 @@ def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.admin.runner import Origin, plan_or_continue
 
     rules = tuple(Rule(*(item[field] for field in Rule._fields)) for item in items)
-    commands = [dashboard.shell_command(acl_command("revoke", rule, with_host=True)) for rule in rules]
+    commands = [acl_command("revoke", rule, with_host=True) for rule in rules]
     command = shell_words.chain(commands)
     cast("DashboardApp", dashboard).jobs.start(
         "acl revoke", command, lambda session: plan_or_continue(session, RevokeRules(rules), Origin(command))

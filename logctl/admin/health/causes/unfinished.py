@@ -17,7 +17,6 @@ from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_r
 from logctl.admin.journal.team_topics import STATE_TOPIC
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.deadline import Deadline
-from logctl.common.advice import Command
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
@@ -80,7 +79,7 @@ class UnfinishedWorkReader:
                     "warning" if trigger.plan_id else "info",
                     f"topic {topic}",
                     f"Topic {topic} has a compaction trigger's settings",
-                    f"{Command('compact trigger')} sets {TEMPORARY_TEXT} only while it runs",
+                    f"`compact trigger` sets {TEMPORARY_TEXT} only while it runs",
                     hint="" if trigger.plan_id else "check first that no trigger is running on another machine",
                     remedies=[change_remedy("restore the settings", "compact restore", topics=[topic])],
                 )
