@@ -12,6 +12,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import wait_until
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.common.system import shell_words
 from logctl.security.secrets import HIDDEN, Secret
@@ -104,7 +105,7 @@ def _delete(api: ConnectApi, arguments: ConnectorArguments) -> Result:
         return f"deleted connector {name}", None
     raise DeadlineExceeded(
         f"the Connect worker did not report connector {name} as deleted {api.deadline.limit}",
-        f"run `logctl connector list` to check whether connector {name} still exists",
+        f"run {Command('connector list')} to check whether connector {name} still exists",
     )
 
 
@@ -116,7 +117,9 @@ def _set_state(state: str, api: ConnectApi, arguments: ConnectorArguments) -> Re
     except NotFound as error:
         if state != STOPPED:
             raise
-        hint = "stopping a connector needs workers of Apache Kafka 3.5 or later; use `logctl connector pause` instead"
+        hint = (
+            f"stopping a connector needs workers of Apache Kafka 3.5 or later; use {Command('connector pause')} instead"
+        )
         raise OperationFailed(f"connector {before.name} cannot be stopped: {error.message}", hint) from None
     failed = {task.task for task in before.failures if task.task is not None}  # these stay failed
     stale = None if before.instance.state == state else before

@@ -11,6 +11,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.services.connect.admin.listing import (
     CLUSTER,
@@ -277,7 +278,7 @@ def restart(
 
     for number in task:
         if not number.isdecimal():
-            hint = "run `logctl connector describe` to list a connector's tasks"
+            hint = f"run {Command('connector describe')} to list a connector's tasks"
             raise UsageError(f"--task: {number!r} is not the number of a task", hint)
     patterns = ("*",) if failed and not (connectors or matching) else matching
     return Selected(RestartConnectors(connectors, failed, tuple(sorted(set(map(int, task)))), no_tasks), patterns)

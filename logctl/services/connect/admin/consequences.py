@@ -9,6 +9,7 @@ from logctl.admin.changes.consequence import Consequence, note, notes_only
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import Command
 from logctl.services.connect.admin.reads import active_topics
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.sink_lag import check_same_cluster
@@ -54,7 +55,7 @@ def _halted(connector: Connector, step: Step) -> Iterator[Consequence]:
         yield note("connector-halts", message, connector=name, tasks=tasks)
     if step.action == "connector.delete":
         message = f"the offsets of connector {name} stay: a new connector of that name continues from them"
-        advice = "to start afresh, first run `logctl connector stop` and `logctl connector reset-offsets`"
+        advice = f"to start afresh, first run {Command('connector stop')} and {Command('connector reset-offsets')}"
         yield note("connector-offsets-stay", message, advice, connector=name)
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, documents_in
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text
 from logctl.common.files.properties import parse_file
@@ -61,7 +62,7 @@ class ConnectorDefinition(NamedTuple):
                 "make the setting `name` equal to the connector's name, or remove that setting",
             )
         if not self.config.get(CLASS, "").strip():
-            hint = "run `logctl connector plugins` to list the connector classes"
+            hint = f"run {Command('connector plugins')} to list the connector classes"
             raise UsageError(f"{lead}connector {self.name} has no {CLASS}", hint)
 
 
@@ -170,7 +171,8 @@ def _from_resource(document: Value, fields: Mapping[str, Value]) -> ConnectorDef
         config["tasks.max"] = str(spec["tasksMax"].whole(1))
     name = metadata["name"].text() if "name" in metadata else ""
     warnings = tuple(
-        f"{spec[field].where}: spec.{field} has no effect without Strimzi's operator; use `logctl connector {command}`"
+        f"{spec[field].where}: spec.{field} has no effect without Strimzi's operator; use "
+        f"{Command(t'connector {command.split()}')}"
         for field, command in _OPERATOR_FIELDS.items()
         if field in spec
     )

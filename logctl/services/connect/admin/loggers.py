@@ -10,6 +10,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.connect.admin.rest import ConnectApi, segment
 
@@ -92,7 +93,7 @@ def store_level(api: ConnectApi, arguments: LevelArguments) -> tuple[str, State]
             return f"logger {name} is now at level {level} on the Connect worker at {api.service.url}{others}", seen
         backoff.pause(api.deadline)
     message = f"the Connect worker did not report level {level} for logger {name} {api.deadline.limit}"
-    raise DeadlineExceeded(message, "check the log levels with `logctl connector loggers`")
+    raise DeadlineExceeded(message, f"check the log levels with {Command('connector loggers')}")
 
 
 CONNECTOR_LOGGER_KIND: Final = ResourceKind("connector-logger", observe=observe_loggers, service="connect")

@@ -14,6 +14,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Sn
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
 from logctl.client.deadline import Backoff
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, PartialFailure, Unreachable, UsageError
 from logctl.common.files import json_text
 from logctl.common.files.text import read_document_text, source_name
@@ -27,7 +28,10 @@ from logctl.services.connect.model.masked_texts import masked_text, unmistakable
 
 KIND: Final = "connector-offsets"
 Offsets = Mapping[str, str | None]
-_FILE_HINT: Final = "write the offsets file like the output of `logctl connector offsets NAME -o json`"
+
+
+def _file_hint() -> str:
+    return f"write the offsets file like the output of {Command('connector offsets NAME -o json')}"
 
 
 class OffsetsArguments(TypedDict):
@@ -104,12 +108,12 @@ def _sink_entry(name: str, text: str) -> tuple[Any, Any]:
 
 
 def _file_entries(file: str) -> list[tuple[Any, Any]]:
-    document = json_text.parse(read_document_text(file, "--file"), source_name(file), _FILE_HINT)
+    document = json_text.parse(read_document_text(file, "--file"), source_name(file), _file_hint())
     try:
         return [(entry["partition"], entry["offset"]) for entry in document["offsets"]]
     except KeyError, TypeError:
         message = f"{source_name(file)}: a list `offsets` with `partition` and `offset` in each entry was expected"
-        raise UsageError(message, _FILE_HINT) from None
+        raise UsageError(message, _file_hint()) from None
 
 
 class ChangeOffsets(NamedTuple):
@@ -136,11 +140,14 @@ class ChangeOffsets(NamedTuple):
             note = "has no offsets" if self.offsets is None else "already has the requested offsets"
             return Plan(title, notes=(f"connector {name} {note}",), wants=self.wants())
         if connector.target_state != STOPPED:
-            hint = "run `logctl connector stop`, change the connector's offsets, then run `logctl connector resume`"
+            hint = (
+                f"run {Command('connector stop')}, change the connector's offsets, then run "
+                f"{Command('connector resume')}"
+            )
             message = f"cannot {title}: the connector is not stopped (its state is '{connector.instance.state}')"
             raise OperationFailed(message, hint)
         if self.offsets is not None and _has_secret(after, unmistakable(connector.secrets)):
-            hint = "to remove all of the connector's offsets instead, run `logctl connector reset-offsets`"
+            hint = f"to remove all of the connector's offsets instead, run {Command('connector reset-offsets')}"
             message = (
                 f"cannot {title}: the given partition or offset JSON contains a secret, such as a password, or "
                 f"{HIDDEN!r}, which logctl prints in place of a secret"
@@ -213,11 +220,14 @@ def _changed(api: ConnectApi, name: str, wanted: Offsets, verb: str) -> tuple[st
             f"the request changed the offsets of connector {name} in only {len(moved)} of {len(due)} partitions: "
             f"{abridged(moved)}",
             [f"not changed: {abridged([offset_name(partition) for partition in left])}: {reason}"],
-            "`logctl connector offsets` shows the current offsets; `logctl audit undo last` restores the previous ones",
+            f"{Command('connector offsets')} shows the current offsets; {Command('audit undo last')} restores the "
+            "previous ones",
         )
     if refusal is not None and left is not None:
         raise refusal
-    raise DeadlineExceeded(reason, "some connector offsets may have changed: check with `logctl connector offsets`")
+    raise DeadlineExceeded(
+        reason, f"some connector offsets may have changed: check with {Command('connector offsets')}"
+    )
 
 
 def _send(api: ConnectApi, name: str, offsets: Offsets | None) -> OperationFailed | None:

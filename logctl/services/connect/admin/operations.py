@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.listings.wording import counted
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN, Secret, fits_mask
 from logctl.services.connect.admin.definitions import ConnectorDefinition
@@ -149,7 +150,7 @@ class RestartConnectors(NamedTuple):
         if self.failed and not failures:
             return Plan("")
         if connector.target_state == STOPPED:
-            hint = "start the connector with `logctl connector resume`"
+            hint = f"start the connector with {Command('connector resume')}"
             raise OperationFailed(f"connector {name} is stopped, and cannot be restarted", hint)
         if unknown := sorted(set(self.tasks) - {task.task for task in connector.tasks}):
             tasks = counted(len(connector.tasks), "task")
@@ -184,7 +185,7 @@ def _joined(verb: str, names: Sequence[str], parts: Sequence[Plan], wants: Snaps
 
 
 def _failure_warnings(connector: Connector) -> tuple[str, ...]:
-    advice = "to restart the failed connector or tasks, run `logctl connector restart --failed`"
+    advice = f"to restart the failed connector or tasks, run {Command('connector restart --failed')}"
     return (f"connector {connector.name}: {connector.cause}; {advice}",) if connector.failures else ()
 
 

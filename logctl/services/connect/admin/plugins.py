@@ -8,6 +8,7 @@ from typing import Any, Final
 from weakref import WeakKeyDictionary
 
 from logctl.client.names import near_names
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.connect.admin.rest import ConnectApi, NotFound, segment
 from logctl.services.connect.model.masked_texts import masked_text
@@ -83,7 +84,7 @@ def unknown_plugin(api: ConnectApi, plugin: str) -> OperationFailed | None:
     if any(_is_named(class_name, plugin) for class_name in installed):
         return None
     near = near_names(plugin.rpartition(".")[2], [class_name.rpartition(".")[2] for class_name in installed])
-    hint = "run `logctl connector plugins` to list the installed plugins"
+    hint = f"run {Command('connector plugins')} to list the installed plugins"
     if near:
         hint = f"did you mean the connector plugin {near[0]}?"
     return NotFound(f"the Connect worker has no plugin {plugin}", hint)
@@ -103,7 +104,8 @@ def validate(api: ConnectApi, config: Mapping[str, str], nulls: Iterable[str] = 
             names_by_error.setdefault(" ".join(masked_text(str(message), secrets).split()), []).append(value["name"])
     if names_by_error:
         errors = "; ".join(f"{', '.join(names)}: {message[:400]}" for message, names in names_by_error.items())
-        hint = f"`logctl connector settings {config[CLASS].strip().rpartition('.')[2]}` lists the plugin's settings"
+        plugin = config[CLASS].strip().rpartition(".")[2]
+        hint = f"{Command(t'connector settings {plugin}')} lists the plugin's settings"
         raise OperationFailed(f"connector {config['name']} has invalid settings: {errors}", hint)
 
 

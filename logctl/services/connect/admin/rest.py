@@ -12,6 +12,7 @@ from logctl.admin.contexts.services import service_of
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff
 from logctl.common import errors
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.common.patterns import refuse_regexes
 from logctl.security.secrets import Secret
@@ -27,10 +28,13 @@ _LAST_ATTEMPT_S: Final = 0.5
 """With less time left a request is not repeated: its timeout would hide the worker's reason."""
 _TRANSIENT: Final = ("timed out", "forward rest request", "rebalanc", "still starting")
 """In the message of a 500: the worker was busy, or its leader away."""
-SILENT_WORKER_HINT: Final = (
-    "check the brokers with `logctl cluster health`, because a Connect worker cannot respond "
-    "while its Kafka cluster is down; then check the worker's log and URL"
-)
+
+
+def silent_worker_hint() -> str:
+    return (
+        f"check the brokers with {Command('cluster health')}, because a Connect worker cannot respond "
+        "while its Kafka cluster is down; then check the worker's log and URL"
+    )
 
 
 class NotFound(errors.NotFound):
@@ -84,7 +88,7 @@ class ConnectApi:
             except Unreachable as error:
                 if self.deadline.left_s > _LAST_ATTEMPT_S:
                     raise
-                raise Unreachable(error.message, SILENT_WORKER_HINT) from None
+                raise Unreachable(error.message, silent_worker_hint()) from None
             if response.ok:
                 return response.document
             fault = _passing_fault(response)
@@ -110,9 +114,9 @@ class ConnectApi:
                 "repeat the command after the Connect workers' rebalance, or raise --timeout",
             )
         if fault == "busy" and not repeatable:
-            return DeadlineExceeded(f"the Connect worker did not confirm the request: {message}", SILENT_WORKER_HINT)
+            return DeadlineExceeded(f"the Connect worker did not confirm the request: {message}", silent_worker_hint())
         if fault == "busy":
-            return OperationFailed(f"the Connect worker could not answer the request: {message}", SILENT_WORKER_HINT)
+            return OperationFailed(f"the Connect worker could not answer the request: {message}", silent_worker_hint())
         return OperationFailed(f"the Connect worker refused the request: {message}")
 
     def _not_connect(self, path: str) -> OperationFailed:

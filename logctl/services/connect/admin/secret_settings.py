@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from logctl.admin.contexts.session import Session
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import WAYS, is_reference, resolve_nonempty
 from logctl.security.secrets import HIDDEN, Secret
@@ -85,5 +86,5 @@ def refuse_clear_secrets(given: Mapping[str, str | Secret], rules: MaskingRules)
             ways = WAYS if rules.is_secret(key) else "env:NAME or prompt:"
             raise UsageError(
                 f"{key}: a secret on the command line can be read by other users of this machine",
-                f"give the value as {ways}, or in a file with `logctl connector apply`",
+                f"give the value as {ways}, or in a file with {Command('connector apply')}",
             )

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
 from logctl.common.system import shell_words
 from logctl.security.secrets import Secret
-from logctl.services.connect.admin.rest import SILENT_WORKER_HINT, ConnectApi, connector_path
+from logctl.services.connect.admin.rest import ConnectApi, connector_path, silent_worker_hint
 from logctl.services.connect.admin.status import FAILED, RUNNING, STOPPED, Connector, Instance, read_connector
 
 _QUICK_POLLS_S: Final = 6.0
@@ -121,7 +121,7 @@ def settled(api: ConnectApi, expected: Expectation) -> Connector:
         f"{seen or 'the worker did not respond'}",
         f"check the connector with `{_describe_command(expected.name)}`, or raise --timeout"
         if seen
-        else SILENT_WORKER_HINT,
+        else silent_worker_hint(),
     )
 
 

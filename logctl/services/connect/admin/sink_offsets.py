@@ -13,6 +13,7 @@ from typing import Final
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError, NotFound
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.sink_lag import check_same_cluster
@@ -50,7 +51,7 @@ def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline
     unknown = [f"{key[0]}:{key[1]}" for key in positions if key not in existing and key[0] not in snapshot.failures]
     if unknown:
         message = f"no connector offset was changed, because these partitions do not exist: {abridged(unknown)}"
-        raise UnknownPartitions(message, "run `logctl topic describe` to list a topic's partitions")
+        raise UnknownPartitions(message, f"run {Command('topic describe')} to list a topic's partitions")
     for failure in snapshot.failures.values():
         raise failure
     return tuple(

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.client.names import near_names
+from logctl.common.advice import Command
 from logctl.common.patterns import is_pattern, matches, report_patterns
 from logctl.security.secrets import Secret
 from logctl.services.connect.admin.plugins import CLASS, masking_rules
@@ -186,7 +187,7 @@ def select_connectors(api: ConnectApi, patterns: Sequence[str] = ()) -> list[Con
 
 def unknown_connector(name: str, existing: Iterable[str] = ()) -> NotFound:
     near = near_names(name, existing)
-    hint = "run `logctl connector list` to list the connectors"
+    hint = f"run {Command('connector list')} to list the connectors"
     if near:
         hint = f"did you mean the connector {' or '.join(near)}?"
     if is_pattern(name):

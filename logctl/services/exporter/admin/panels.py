@@ -99,7 +99,7 @@ _ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         GrafanaPanel("table", "Firing alerts", "none", {"Alerts": f"count by (severity, alertname) ({_FIRING})"}),
         GrafanaPanel(
             "table", "Health findings", "none", {"Findings": _FINDINGS},
-            "The problems that `logctl cluster health` reports.",
+            "The problems that logctl's `cluster health` reports.",
         ),
     ),
     "Topics": (
@@ -131,7 +131,7 @@ _ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         }),
         _graph(
             "Groups by verdict", "short", {"{{verdict}}": f"count by (verdict) ({_VERDICTS})"},
-            "The verdicts of `logctl group lag`.",
+            "The verdicts of logctl's `group lag`.",
         ),
     ),
     "Share and streams groups": (

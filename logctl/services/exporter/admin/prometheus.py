@@ -120,7 +120,7 @@ def _strimzi_labels(cluster: str, target: ScrapeTarget) -> Mapping[str, str]:
 
 
 def yaml_text(document: object) -> str:
-    header = "# Written by `logctl metrics setup`, which replaces an edited file only with --overwrite.\n"
+    header = "# Written by logctl's `metrics setup`, which replaces an edited file only with --overwrite.\n"
     return header + yaml.safe_dump(document, sort_keys=False, width=1000)
 
 

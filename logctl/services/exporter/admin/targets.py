@@ -11,6 +11,7 @@ from typing import Final
 from logctl.admin.contexts import contexts
 from logctl.client.connection.client import parse_addresses
 from logctl.common import metrics_listener
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.node_description import LocalNode
 from logctl.common.system import shell_words
@@ -57,14 +58,14 @@ def monitored_cluster(
     targets = _distinct([*local, *given])
     if not targets:
         hint = (
-            "to serve metrics, start the nodes with `logctl up --metrics-port 9404`, "
-            "or start the metrics exporter with `logctl metrics run`"
+            "to serve metrics, start the nodes with `logctl up --metrics-port 9404`, or start the metrics exporter "
+            f"with {Command('metrics run')}"
         )
         raise UsageError(f"no local node or service that keeps its data in {folder} serves metrics", hint)
     if not any(target.role == "exporter" for target in targets):
         warnings.append(
-            "Prometheus scrapes no exporter, so it gets no consumer lag or health findings; "
-            "start an exporter with `logctl metrics run`"
+            "Prometheus scrapes no exporter, so it gets no consumer lag or health findings; start an exporter with "
+            f"{Command('metrics run')}"
         )
     if name is not None and name in contexts.load().contexts:
         return MonitoredCluster(label, targets), warnings

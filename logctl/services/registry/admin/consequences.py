@@ -10,6 +10,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.settings import COMPATIBILITY, GLOBAL, MODE, guarantees, settings_resource
 from logctl.services.registry.admin.subjects import LIVE
@@ -64,7 +65,7 @@ def overridden_setting_consequences(plan: Plan, session: Session) -> Iterator[Co
             message = (
                 f"the global {setting} does not apply to {counted(len(names), 'subject')} ({join_names(names, 10)})"
             )
-            advice = f"let subjects follow it with `logctl schema {setting} default SUBJECT...`"
+            advice = f"let subjects follow it with {Command(t'schema {setting} default SUBJECT...')}"
             advice += ", or use the mode READONLY_OVERRIDE" * (value == "READONLY")
             report = warning if setting == MODE else note
             yield report("setting-overridden", f"{message}: such subjects keep {effect}", advice, subjects=names)

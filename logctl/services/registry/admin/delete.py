@@ -14,6 +14,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.schemas.registry_client import (
     IMPORT,
@@ -273,7 +274,7 @@ def delete_subject(session: Session, arguments: DeleteArguments, dry: bool) -> O
     verb = "permanently deleted" if permanent else "soft-deleted"
     outcome = f"{verb} {_versions_text(ids)} of subject {subject}"
     if not permanent and settings != (own_settings(registry, subject), registry.other_config(subject)):
-        outcome += "; this registry also deleted the subject-level settings, which `logctl audit undo` restores"
+        outcome += f"; this registry also deleted the subject-level settings, which {Command('audit undo')} restores"
     return verified(registry, subject, outcome)
 
 

@@ -17,6 +17,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
+from logctl.common.advice import Command
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import json_text
@@ -33,9 +34,12 @@ _FORMAT: Final = 1
 _LEFT_OUT: Final = "settings_left_out"
 _HIGHEST_IDS: Final = "highest_ids"
 _NAME_CHARACTERS_MAX: Final = 120
-_HINT: Final = "`logctl schema export DIR` exports the registry's schemas to a folder"
 
 OwnSettings = Mapping[str, str | None]
+
+
+def _export_hint() -> str:
+    return f"{Command('schema export DIR')} exports the registry's schemas to a folder"
 
 
 class ExportedSubject(NamedTuple):
@@ -172,7 +176,8 @@ def read_export(folder: Path) -> RegistryExport:
     manifest, where = _manifest(folder), str(folder / MANIFEST)
     if "subjects" not in manifest:
         raise UsageError(
-            f"the schema export in {folder} is incomplete", "run `logctl schema export` again to get a complete export"
+            f"the schema export in {folder} is incomplete",
+            f"run {Command('schema export')} again to get a complete export",
         )
     subjects: dict[str, ExportedSubject] = {}
     position = ""
@@ -187,7 +192,7 @@ def read_export(folder: Path) -> RegistryExport:
                 raise ValueError(f"the subject {subject.name} is listed twice")
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         problem = f"the field {error} is missing" if isinstance(error, KeyError) else str(error)
-        raise UsageError(f"{where}: {position}{problem}", _HINT) from None
+        raise UsageError(f"{where}: {position}{problem}", _export_hint()) from None
     return RegistryExport(list(subjects.values()), settings, left_out, highest_ids)
 
 
@@ -201,10 +206,10 @@ def _highest_ids(ids: Mapping[str, Any]) -> Mapping[str, int]:
 def _manifest(folder: Path) -> dict[str, Any]:
     path = str(folder / MANIFEST)
     if not os.path.isfile(path):
-        raise UsageError(f"{folder} is not a schema export: it has no {MANIFEST}", _HINT)
-    manifest = json_text.parse(read_document_text(path), path, _HINT)
+        raise UsageError(f"{folder} is not a schema export: it has no {MANIFEST}", _export_hint())
+    manifest = json_text.parse(read_document_text(path), path, _export_hint())
     if not isinstance(manifest, dict) or manifest.get(_FORMAT_FIELD) != _FORMAT:
-        raise UsageError(f"{path} is not the manifest of a schema export in format version {_FORMAT}", _HINT)
+        raise UsageError(f"{path} is not the manifest of a schema export in format version {_FORMAT}", _export_hint())
     return manifest
 
 

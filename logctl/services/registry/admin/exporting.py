@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from logctl.admin.listings.wording import join_names
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.common.patterns import matching, report_listed
 from logctl.schemas.registry_client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, context_of
@@ -29,7 +30,9 @@ def read_registry(
     names = matching(existing, patterns) if patterns else list(existing)
     report_listed(patterns, existing, "subject", warn if names else lambda sentence: None)
     if patterns and not names:
-        raise OperationFailed(f"no subject matches {join_names(patterns)}", "`logctl schema list` shows the subjects")
+        raise OperationFailed(
+            f"no subject matches {join_names(patterns)}", f"{Command('schema list')} shows the subjects"
+        )
     known, queued = prefetched(registry, report, deleted=True), set(names)
     subjects, unexported = [], dict[str, list[str]]()
     for name in names:  # grows by referenced subjects

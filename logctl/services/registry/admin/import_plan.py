@@ -15,6 +15,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import counted, join_names
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import (
@@ -137,7 +138,9 @@ class ExportComparison:
         if mode in READ_ONLY_MODES and (missing or COMPATIBILITY in gap.new_settings):
             conflicts.append(f"subject {subject.name} is in the read-only mode {mode}")
         if self._global_mode is None and missing:
-            hint = "register the exported schema files with `logctl schema register`, which gives them new schema ids"
+            hint = (
+                f"register the exported schema files with {Command('schema register')}, which gives them new schema ids"
+            )
             raise no_modes_refusal("it does not support the mode IMPORT, which keeps schema ids and versions", hint)
         return gap
 

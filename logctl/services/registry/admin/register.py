@@ -14,6 +14,7 @@ from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Sna
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.client.deadline import Backoff, Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 from logctl.common.files.text import source_name
 from logctl.schemas.registry_client import (
@@ -96,8 +97,8 @@ class RegisterSchema(NamedTuple):
         if problems := verdict["problems"]:
             raise OperationFailed(
                 f"{self.origin} is not {verdict['level']} compatible with subject {self.subject}: {_joined(problems)}",
-                "change the schema, or change the compatibility level with `logctl schema compatibility`; "
-                "`logctl schema check` lists all incompatibilities",
+                f"change the schema, or change the compatibility level with {Command('schema compatibility')}; "
+                f"{Command('schema check')} lists all incompatibilities",
             )
         if self.is_strict and verdict["hazards"]:
             raise OperationFailed(
@@ -152,8 +153,8 @@ def _stay_deleted(subject: str, versions: list[int]) -> str:
     return (
         f"this plan does not bring back the soft-deleted {with_noun('version', versions, 20)} of subject {subject}, "
         "so a producer that looks up a schema other than the declared one fails; to get the versions back, do one of "
-        "these before the apply: undo the deletion that `logctl audit list` shows, on the machine that made it, or "
-        f"run `logctl schema register {subject} FILE` for each earlier schema, the oldest first"
+        f"these before the apply: undo the deletion that {Command('audit list')} shows, on the machine that made it, "
+        f"or run {Command(t'schema register {subject} FILE')} for each earlier schema, the oldest first"
     )
 
 
@@ -183,7 +184,7 @@ def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
     else:
         diff = diff_lines(latest.source._replace(extras={}), source, f"{subject}:{latest.version}", origin)
     if len(diff) > _DIFF_LINES_MAX:
-        diff[_DIFF_LINES_MAX:] = [f"... and {len(diff) - _DIFF_LINES_MAX:,} more diff lines: see `logctl schema diff`"]
+        diff[_DIFF_LINES_MAX:] = [f"... and {len(diff) - _DIFF_LINES_MAX:,} more diff lines: see `schema diff`"]
     return state | {"references": source.body()["references"], "diff": diff}
 
 

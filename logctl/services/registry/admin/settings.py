@@ -14,6 +14,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Sn
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.compatibility import LEVELS
 from logctl.schemas.registry_client import IMPORT, READ_ONLY_MODES, PathNotServed, SchemaRegistryClient, check_subject
@@ -70,9 +71,9 @@ def refuse_mode(snapshot: Snapshot, subject: str | None, refused: tuple[str, ...
 
 def mode_refusal(subject: str | None, mode: str | None) -> OperationFailed:
     target = "--global" if subject is None else "SUBJECT"
-    hint = f"allow changes with `logctl schema mode READWRITE {target}`"
+    hint = f"allow changes with {Command(t'schema mode READWRITE {target}')}"
     if mode == IMPORT:
-        hint = f"finish an interrupted schema import with `logctl audit resume`, or {hint}"
+        hint = f"finish an interrupted schema import with {Command('audit resume')}, or {hint}"
     return OperationFailed(f"{_owner(subject)} is in mode {mode}, which does not allow this change", hint)
 
 
@@ -106,7 +107,7 @@ def import_mode(registry: SchemaRegistryClient, subject: str, afterwards: str | 
             if isinstance(failure, LogctlError):
                 failure.hint = (
                     f"subject {subject} may remain in mode IMPORT until you finish the failed change with "
-                    "`logctl audit resume`, or revert it with `logctl audit undo`"
+                    f"{Command('audit resume')}, or revert it with {Command('audit undo')}"
                 )
         raise
     registry.set_mode(subject, afterwards, force=True)

@@ -11,6 +11,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.names import near_names
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, NotFound, OperationFailed
 from logctl.schemas.registry_client import PathNotServed, RegisteredVersion, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
@@ -90,7 +91,7 @@ def existing_version(registry: SchemaRegistryClient, subject: str, version: int)
 
 def unknown_subject(registry: SchemaRegistryClient, subject: str) -> OperationFailed:
     near = near_names(subject, registry.subjects())
-    hint = f"did you mean the subject {' or '.join(near)}?" if near else "`logctl schema list` shows the subjects"
+    hint = f"did you mean the subject {' or '.join(near)}?" if near else f"{Command('schema list')} shows the subjects"
     return NotFound(f"subject {subject} does not exist", hint)
 
 

@@ -14,6 +14,7 @@ from logctl.admin.health.causes.model import Cause, cause, read_remedy
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.cluster_view import ClusterView
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.services.sql.admin.queries.drops import drops_text, has_recent_drop, lacks_groups
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
@@ -135,7 +136,7 @@ def _drop_findings(subject: str, status: QueryStatus, now_ms: int, *, may_warn: 
     """Yield a warning while the query drops records, and an info line afterwards."""
     if not (drops := drops_text(status)):
         return
-    sentence, hint = f"the query {drops}", f"see `logctl sql query describe {status.id}`"
+    sentence, hint = f"the query {drops}", f"see {Command(t'sql query describe {status.id}')}"
     if status.last_drop_ms is not None:
         sentence += f", the last {duration_text(max(0, now_ms - status.last_drop_ms))} ago"
     if may_warn and (has_recent_drop(status, now_ms) or lacks_groups(status)):

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
-from logctl.common.system.shell_words import quote
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.services.registry.plugin import REGISTRY
@@ -63,8 +63,8 @@ def registry_schemas(
 def level_remedy(subject: str) -> str:
     """Return the advice that makes a subject accept an incompatible schema."""
     return (
-        f"allow any schema with `logctl schema compatibility NONE {quote(subject)}`, "
-        "after which the topic's consumers may fail to read some records"
+        f"allow any schema with {Command(t'schema compatibility NONE {subject}')}, after which the topic's consumers "
+        "may fail to read some records"
     )
 
 

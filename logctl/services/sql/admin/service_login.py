@@ -15,6 +15,7 @@ from logctl.admin.nodes.secured_folder import new_password, write_login
 from logctl.admin.users.users import AlterUser, CreateUser, Credential
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied
 from logctl.local import start_options
 from logctl.local.secured_folder import login_properties
@@ -85,8 +86,11 @@ class ServiceLogin(NamedTuple):
         missing, warnings = missing_rules([*_OWN_RULES, *service_rules(queries)], access)
         missing += [rule for rule in _CHANGELOG_RULES if rule not in access.rules]
         warnings += [
-            f"the SQL service gets the rights of the existing query {query.id}, which reads "
-            f"{', '.join(query.input_topics)} and writes {query.sink.topic}; `logctl sql query terminate` revokes them"
+            (
+                f"the SQL service gets the rights of the existing query {query.id}, which reads "
+                f"{', '.join(query.input_topics)} and writes {query.sink.topic}; "
+                f"{Command(t'sql query terminate {query.id}')} revokes them"
+            )
             for query in queries
             if service_rules([query])
         ]

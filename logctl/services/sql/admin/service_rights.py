@@ -8,6 +8,7 @@ from typing import Final
 from logctl.admin.acls.acls import GrantCheck
 from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.listings.wording import join_names
+from logctl.common.advice import Command
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
 
 SERVICE_USER: Final = "logctl-sql"
@@ -32,11 +33,11 @@ def open_definitions_warnings(rules: Iterable[Rule], allow_without_acl: bool | N
     on_definitions = Filter(resources=_WRITES_DEFINITIONS.resources, pattern_type="match")
     if allow_without_acl is False or any(map(on_definitions.matches, rules)):
         return []
+    operations = [word for name in ("read", "describe-configs", "create") for word in ("--operation", name)]
+    grant = Command(t"acl grant --principal {SERVICE_PRINCIPAL} {operations} --topic _logctl_sql_definitions")
     return [
         f"topic _logctl_sql_definitions has no ACL: {open_condition(allow_without_acl)}, everyone can define queries, "
-        f"and so use every right of the SQL service; to close the topic, run `logctl acl grant --principal "
-        f"{SERVICE_PRINCIPAL} --operation read --operation describe-configs --operation create "
-        "--topic _logctl_sql_definitions`"
+        f"and so use every right of the SQL service; to close the topic, run {grant}"
     ]
 
 

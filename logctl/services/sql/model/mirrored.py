@@ -15,9 +15,10 @@ that was created or restarted after the failover reads what the operator chose.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING
 
+from logctl.common.advice import Command
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.saved_state import can_replay
 
@@ -101,13 +102,14 @@ def restart_start(query: QueryDefinition, *, has_moved_offsets: bool, has_state:
     return "committed" if has_moved_offsets and query.engine == "logctl" else "latest"
 
 
-def restart_command(query: QueryDefinition, start: str) -> str:
-    return f"`logctl sql query restart {query.id} --from {start}`"
+def restart_command(query: QueryDefinition, start: str, shown: Callable[[Command], str] = str) -> str:
+    """Return the command in backticks. `shown`: `status.named`, for a status."""
+    return shown(Command(t"sql query restart {query.id} --from {start}"))
 
 
-def skipping_advice(query: QueryDefinition) -> str:
+def skipping_advice(query: QueryDefinition, shown: Callable[[Command], str] = str) -> str:
     """Return the remedy for a query whose unread input already has results."""
-    command = restart_command(query, restart_start(query, has_moved_offsets=False))
+    command = restart_command(query, restart_start(query, has_moved_offsets=False), shown)
     if query.sink.kind == "TABLE":
         return f"run {command}, which computes the table's rows again"
     return f"run {command} before the producers start, which skips the unread records"

@@ -7,9 +7,11 @@ service writes a record when the state changes, and as a heartbeat. It deletes t
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from typing import Final, Literal, NamedTuple, get_args
 
 from logctl import __version__
+from logctl.common.advice import Command
 from logctl.common.releases import UNKNOWN_OLD_RELEASE
 
 STATUS_TOPIC: Final = "_logctl_sql_status"
@@ -43,26 +45,32 @@ def query_of_group(group: str) -> str | None:
     return query_id if query_id.startswith(("CSAS_", "CTAS_", "INSERTQUERY_")) and query_id != group else None
 
 
-def changelog_grant(principal: str) -> str:
-    """Return the command, in backticks, that gives the service its rights on all changelogs."""
-    operations = " ".join(f"--operation {operation}" for operation in CHANGELOG_OPERATIONS)
-    return f"`logctl acl grant --principal {principal} {operations} --topic {CHANGELOG_PREFIX} --pattern prefixed`"
+def named(command: Command) -> str:
+    """Return the command's words in backticks, without a cluster. A status names commands like this, because the
+    service does not know how a reader of the status reaches the cluster."""
+    from logctl.common.system.posix_shell import join
+
+    return f"`{join(command.words)}`"
+
+
+def changelog_grant(principal: str) -> Command:
+    """Return the command that gives the service its rights on all changelogs."""
+    operations = [word for operation in CHANGELOG_OPERATIONS for word in ("--operation", operation)]
+    return Command(t"acl grant --principal {principal} {operations} --topic {CHANGELOG_PREFIX} --pattern prefixed")
 
 
 def clock_advice(topic: str) -> str:
     """Return the advice for a topic of the service that lacks BROKER_TIME and refuses a timestamp."""
     return (
         "correct the clock of the SQL service's machine, or let the broker set the timestamps: "
-        f"`logctl topic alter {topic} --config message.timestamp.type=LogAppendTime`; no query state is lost"
+        f"`topic alter {topic} --config message.timestamp.type=LogAppendTime`; no query state is lost"
     )
 
 
-def skip_advice(query_id: str) -> str:
-    """How to get past a record with a wrong time."""
-    return (
-        f"run `logctl sql query pause {query_id}`, then `logctl sql query restart {query_id} --from latest`, which "
-        "drops the query's state and skips the unread records"
-    )
+def skip_advice(query_id: str, shown: Callable[[Command], str] = str) -> str:
+    """Return how to get past a record with a wrong time. `shown`: `named`, for a status."""
+    pause, restart = Command(t"sql query pause {query_id}"), Command(t"sql query restart {query_id} --from latest")
+    return f"run {shown(pause)}, then {shown(restart)}, which drops the query's state and skips the unread records"
 
 
 class QueryStatus(NamedTuple):

@@ -28,9 +28,9 @@ from logctl.services.sql.model.status import QueryState
 from logctl.services.sql.server.problems import QueryProblem
 
 _OBSTACLES: Final = {
-    "paused": ("is paused", "run `logctl sql query resume {id}`, or terminate query {id}"),
-    "failed": ("has failed", "`logctl sql query describe {id}` shows why query {id} has failed"),
-    "waiting": ("is waiting", "`logctl sql query describe {id}` shows why query {id} is waiting"),
+    "paused": ("is paused", "run `sql query resume {id}`, or terminate query {id}"),
+    "failed": ("has failed", "`sql query describe {id}` shows why query {id} has failed"),
+    "waiting": ("is waiting", "`sql query describe {id}` shows why query {id} is waiting"),
 }
 
 

@@ -12,7 +12,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Generator, Iterator
 from contextlib import closing, suppress
 from pathlib import Path
-from shlex import quote
 from typing import Any, Final
 
 from logctl.client.admin.cluster import topic_operations
@@ -35,7 +34,7 @@ from logctl.services.sql.model.saved_state import (
     joined_entries,
     next_digest,
 )
-from logctl.services.sql.model.status import BROKER_TIME, CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, changelog_grant
+from logctl.services.sql.model.status import BROKER_TIME, CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, changelog_grant, named
 from logctl.services.sql.server.commits import TIMEOUT_S
 from logctl.services.sql.server.problems import QueryProblem, StateLost
 from logctl.wire import errors
@@ -121,7 +120,7 @@ class ChangelogTopic:
             raise
         except (OperationFailed, UsageError) as error:
             configs = " ".join(f"--config {name}={value}" for name, value in (CHANGELOG_SETTINGS | BROKER_TIME).items())
-            advice = f"create the topic: `logctl topic create {self.name} --partitions 1 {configs}`"
+            advice = f"create the topic: `topic create {self.name} --partitions 1 {configs}`"
             self.problem = QueryProblem(f"{_UNPROTECTED}: {error.message}", advice)
             return None
         if (topic_id := self._current_id(self._deadline())) is None:
@@ -139,14 +138,14 @@ class ChangelogTopic:
             wanted = " ".join(f"--config {name}={CHANGELOG_SETTINGS[name]}" for name in wrong)
             self.problem = QueryProblem(
                 f"the query's changelog topic {self.name} has {present}, and may lose state or grow without limit",
-                f"run `logctl topic alter {self.name} {wanted}`",
+                f"run `topic alter {self.name} {wanted}`",
             )
 
     def _missing_rights(self, effect: str, operations: Collection[str]) -> QueryProblem:
         needed = ", ".join(operation.title().replace("-", "") for operation in operations)
         return QueryProblem(
             f"{effect}: the SQL service's Kafka login needs {needed} on topic {self.name}",
-            f"an administrator runs {changelog_grant(quote(self._cluster.client.principal or 'PRINCIPAL'))}",
+            f"an administrator runs {named(changelog_grant(self._cluster.client.principal or 'PRINCIPAL'))}",
         )
 
     def holds(self, position: ChangelogPosition, last_step: int) -> bool:

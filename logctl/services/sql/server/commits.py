@@ -25,6 +25,7 @@ from logctl.services.sql.model.mirrored import (
     skipping_advice,
     waiting_problem,
 )
+from logctl.services.sql.model.status import named
 from logctl.services.sql.server.checkpoint import (
     NewerCheckpoint,
     QueryCheckpoint,
@@ -78,8 +79,7 @@ def _check_exists(topic: Any, query: QueryDefinition, role: str) -> None:
     if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         raise OperationFailed(
             f"the query's {role} topic {topic.name} does not exist",
-            f"run `logctl sql query terminate {query.id}`, or create {role} topic {topic.name} "
-            "and then restart the query",
+            f"run `sql query terminate {query.id}`, or create {role} topic {topic.name} and then restart the query",
         )
     if topic.error_code:
         raise refusal(f"topic {topic.name}", topic.error_code, name=topic.name)
@@ -150,12 +150,12 @@ class QueryCommitter:
         if mirror is None:
             self._mirror_check = Deadline(_MIRROR_CHECK_S)
         elif mirror.phase.is_failed_over:
-            raise QueryFailed(doubling_problem(query, mirror), skipping_advice(query))
+            raise QueryFailed(doubling_problem(query, mirror), skipping_advice(query, named))
         else:
             raise OperationFailed(
                 waiting_problem(query, mirror),
                 "the query waits for the mirror's failover; to compute the results on this cluster instead, add "
-                f"--exclude {query.sink.topic} to `logctl mirror run` before the mirror copies any of them",
+                f"--exclude {query.sink.topic} to `mirror run` before the mirror copies any of them",
             )
 
     @property

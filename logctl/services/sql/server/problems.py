@@ -16,9 +16,9 @@ from logctl.services.sql.model.duckdb_faults import DuckDbFault
 from logctl.services.sql.model.input_history import result_changes
 from logctl.services.sql.model.mirrored import restart_command, restart_start
 from logctl.services.sql.model.saved_state import needs_state
-from logctl.services.sql.model.status import clock_advice, skip_advice
+from logctl.services.sql.model.status import clock_advice, named, skip_advice
 
-GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
+GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `acl grant`"
 _RETRIED: Final = "the SQL service retries the query automatically"
 
 
@@ -87,13 +87,13 @@ def restart_advice(query: QueryDefinition, *, has_state: bool = True) -> str:
     start = restart_start(query, has_moved_offsets=True, has_state=has_state and needs_state(query))
     changes = "".join(f"; {sentence}" for sentence in result_changes(query, {}, query))
     replacing = (
-        f"{restart_command(query, 'earliest')} writes all results again, so first empty topic {query.sink.topic} with "
-        f"`logctl topic trim`, and treat the queries that read it alike{changes}"
+        f"{restart_command(query, 'earliest', named)} writes all results again, so first empty topic {query.sink.topic} with "
+        f"`topic trim`, and treat the queries that read it alike{changes}"
     )
     if start == "earliest":
         return f"restart the query: {replacing}; --from committed or --from latest would begin its totals at zero"
     keeping = (
-        f"{restart_command(query, start)} keeps the existing results and repeats no record, unless an input topic was "
+        f"{restart_command(query, start, named)} keeps the existing results and repeats no record, unless an input topic was "
         "created again without the query's latest offsets"
     )
     ways = (keeping, replacing) if changes or start == "state" else (replacing, keeping)
@@ -105,29 +105,29 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
     if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
         return QueryProblem(
             f"a result record of the query is larger than topic {sink} accepts",
-            f"raise the topic's record size limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; "
+            f"raise the topic's record size limit with `topic alter {sink} --config max.message.bytes=BYTES`; "
             "no query result is lost",
         )
     if error.kafka_name == "INVALID_TIMESTAMP":
         return QueryProblem(
             f"topic {sink} refuses a query result whose ROWTIME differs from the broker's clock by more than "
             f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
-            f"if the query result that topic {sink} refused has a wrong ROWTIME, {skip_advice(query.id)}. "
+            f"if the query result that topic {sink} refused has a wrong ROWTIME, {skip_advice(query.id, named)}. "
             "If the ROWTIME is right, raise the topic's timestamp limit: "
-            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS` (for a ROWTIME in the past: "
+            f"`topic alter {sink} --config message.timestamp.after.max.ms=MS` (for a ROWTIME in the past: "
             "message.timestamp.before.max.ms); the query then continues, "
             "but a ROWTIME in the future closes the query's current windows",
         )
     if error.kafka_name == "INVALID_RECORD":
         return QueryProblem(
             f"topic {sink} refuses a result of the query: {message}",
-            f"if the query's results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
+            f"if the query's results have no key, run `topic alter {sink} --config cleanup.policy=delete`",
         )
     if isinstance(error, ProducerFenced):
         return QueryProblem(
             error.message, "the SQL service instance that now runs the query continues from the query's last commit"
         )
-    return QueryProblem(message, error.hint or f"check the brokers with `logctl cluster health`; {_RETRIED}")
+    return QueryProblem(message, error.hint or f"check the brokers with `cluster health`; {_RETRIED}")
 
 
 def _missing_right(error: LogctlError, query: QueryDefinition, principal: str) -> QueryProblem | None:
@@ -142,7 +142,7 @@ def _missing_right(error: LogctlError, query: QueryDefinition, principal: str) -
         return None
     needed = " and ".join(f"{operation.title()} on {kind.replace('-', ' ')} {name}" for operation, kind, name in rights)
     commands = " and ".join(
-        f"`logctl acl grant --principal {quote(principal)} --operation {operation} --{kind} {quote(name)}`"
+        f"`acl grant --principal {quote(principal)} --operation {operation} --{kind} {quote(name)}`"
         for operation, kind, name in rights
     )
     advice = f"if the query is meant to have this access, an administrator runs {commands}; {_RETRIED}"

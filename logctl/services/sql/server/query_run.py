@@ -100,7 +100,7 @@ class QueryRun:
             raise QueryFailed(f"this logctl cannot run the query's statement: {error.message}", advice) from None
         if reserved := [topic for _, topic in query.topic_rights if topic.startswith(CHANGELOG_PREFIX)]:
             message = f"the query may not use topic {reserved[0]}, whose name is reserved for the state of a query"
-            raise QueryFailed(message, f"run `logctl sql query terminate {query.id}`")
+            raise QueryFailed(message, f"run `sql query terminate {query.id}`")
         self.state_rows = 0
         self._cluster = cluster
         self._query = query

@@ -141,19 +141,19 @@ def test_the_preview_has_the_commands_that_close_open_definitions_and_results(op
     assert commands() == []
     grant(operator, AUTHOR, "all", "--topic", "orders")
     closing = commands()
-    grants = [(command[command.index("--operation") + 1], command[-1]) for command in closing]
+    grants = [(command[command.index("--operation") + 1], command[command.index("--topic") + 1]) for command in closing]
     assert grants == [("read", DEFINITIONS_TOPIC), ("write", "LARGE"), ("read", "LARGE")]
     assert DEFINITIONS_TOPIC in grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
     for command in closing:
         operator.run(*command, FIRST_ACL, "-y")
-        grant(operator, AUTHOR, "all", "--topic", command[-1])
+        grant(operator, AUTHOR, "all", "--topic", command[command.index("--topic") + 1])
     assert commands() == []
 
 
 def test_the_preview_says_who_can_use_the_changelog(operator) -> None:
     def command() -> list[str]:
         preview = operator.run("query", "apply", TOTALS, "--dry-run").err
-        return " ".join(re.findall(r"`logctl (acl grant [^`]+ prefixed)`", preview)).split()
+        return " ".join(re.findall(r"`logctl (acl grant [^`]+ prefixed[^`]*)`", preview)).split()
 
     assert command() == []
     grant(operator, AUTHOR, "all", "--topic", "orders")

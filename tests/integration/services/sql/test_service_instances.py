@@ -130,7 +130,7 @@ def test_each_missing_right_is_named_and_the_query_goes_on_when_it_is_granted(tm
             health = run_command("cluster", "health", "-b", node.address).out
             assert query.changelog_topic in health
             described = run_command("query", "describe", query.id, "-b", node.address).out
-            [words] = re.findall(r"`logctl (acl grant [^`]+)`", described)
+            [words] = re.findall(r"`(acl grant [^`]+)`", described)
             topics.logctl(*words.split())
             topics.sql(f"PAUSE {query.id};")  # sooner than the next check of the rights
             topics.wait_for(query, state="paused")

@@ -20,7 +20,7 @@ class Condition(NamedTuple):
 @pytest.mark.parametrize(
     ("state", "engine", "is_unfinished", "advice"),
     [
-        (reads.UNASSIGNED, "logctl", False, f"{reads.START_SERVICE}; restart"),
+        (reads.UNASSIGNED, "logctl", False, f"{reads.start_service_advice()}; restart"),
         (reads.UNASSIGNED, "logctl", True, "restart"),
         (reads.UNASSIGNED, "flink", False, "restart"),
         ("failed", "logctl", False, "restart"),

@@ -24,6 +24,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import refusal
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, NotFound, OperationFailed
 from logctl.services.sql.admin.adhoc.file_schemas import FileSchemas, with_prefix
 from logctl.services.sql.admin.answer import SqlOptions
@@ -190,7 +191,7 @@ class AdhocReads:
                 return self.find_topic(alike[0], in_any_case=False)
             if alike or near_names(name, existing):
                 raise unknown_topics([name], existing)
-            raise NotFound(f"topic {name} does not exist", "run `logctl topic list` to see the topics")
+            raise NotFound(f"topic {name} does not exist", f"run {Command('topic list')} to see the topics")
         if entry.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
             raise refusal(f"topic {name}", entry.error_code)
         places = [(name, number) for number in range(len(entry.partitions))]

@@ -9,11 +9,11 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for, with_commands_for
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.mirror.admin.finding import read_mirror
 from logctl.services.mirror.model.local_copies import LocalCopies
@@ -113,7 +113,7 @@ class QuerySelection(NamedTuple):
 
     def check(self) -> None:
         if self.is_all == bool(self.words):
-            raise UsageError("give either query ids or --all", "`logctl sql query list` shows the queries")
+            raise UsageError("give either query ids or --all", f"{Command('sql query list')} shows the queries")
 
     def chosen(self, definitions: SqlDefinitions) -> list[QueryDefinition]:
         if self.is_all:
@@ -266,18 +266,19 @@ class RestartQuery(NamedTuple):
         if status and not status.is_stale(now_ms()) and status.state not in ("failed", "paused"):
             raise OperationFailed(
                 f"query {query.id} is {status.state}, and only a query that has stopped can be restarted",
-                f"run `logctl sql query pause {query.id}`, and wait until `logctl sql query list` shows it as paused",
+                f"run {Command(t'sql query pause {query.id}')}, and wait until {Command('sql query list')} shows it "
+                "as paused",
             )
 
 
 def _refuse_mirrored_definition(session: Session, query: QueryDefinition, mirrors: Sequence[LocalCopies]) -> None:
     """Raise OperationFailed while a mirror writes this cluster's SQL definitions."""
     if mirror := definitions_mirror(mirrors):
-        failover = command_for(session.target, f"logctl mirror failover {mirror.mirror}")
+        failover = Command(t"mirror failover {mirror.mirror}")
         raise OperationFailed(
             f"query {query.id} cannot restart yet: mirror {mirror.mirror} still copies the SQL definitions to this "
             f"cluster, and a restart would write to topic {DEFINITIONS_TOPIC}, which stops the copying of that topic",
-            f"restart the query on the mirror's source cluster; to move the query here, first run `{failover}`",
+            f"restart the query on the mirror's source cluster; to move the query here, first run {failover}",
         )
 
 
@@ -292,7 +293,7 @@ def _kept_state(
     copied = mirrored.copied(query)
     is_lost = copied is not None and copied.mirror.phase.is_source_lost
     if copied and (copied.mirror.is_unfinished or (is_lost and not can_replay(query))):
-        raise OperationFailed(f"{problem}: {copied.problem}", with_commands_for(session.target, copied.advice))
+        raise OperationFailed(f"{problem}: {copied.problem}", copied.advice)
     ids = new_queries.topic_ids(topics)
     replaced = [name for name in topics if query.topic_ids.get(name) != ids.get(name)]
     committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
@@ -378,7 +379,7 @@ def _has_moved_offsets(query: QueryDefinition, topic: str, mirrors: Sequence[Loc
     if not mirror.phase.is_failed_over:
         raise OperationFailed(
             f"query {query.id} cannot restart yet: mirror {mirror.mirror} still copies its input topic {topic}",
-            f"first run `logctl mirror failover {mirror.mirror}`",
+            f"first run {Command(t'mirror failover {mirror.mirror}')}",
         )
     if not any(name == topic for name, _ in mirror.phase.groups.get(query.group_id, ())):
         raise OperationFailed(
@@ -412,15 +413,14 @@ def _after_commits(
     ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
     copied, remedy = mirrored.copied(query), None
     if copied and copied.mirror.phase.is_source_lost:
-        remedy = with_commands_for(session.target, copied.advice)
-        describe = command_for(session.target, f"logctl sql query describe {query.id}")
+        remedy = copied.advice
+        describe = Command(t"sql query describe {query.id}")
         warnings.append(
             f"the restart can repeat or miss results in {label(query.sink)}, because the mirror's source was lost; "
-            f"`{describe}` gives the commands that compute all results again"
+            f"{describe} gives the commands that compute all results again"
         )
     elif not copied and (mirror := competing_mirror(query, committed, mirrored.mirrors)) and not mirror.is_unfinished:
-        advice = with_commands_for(session.target, skipping_advice(query))
-        warnings.append(f"{doubling_problem(query, mirror)}; instead, {advice}")
+        warnings.append(f"{doubling_problem(query, mirror)}; instead, {skipping_advice(query)}")
     for name in topics:
         starts = [query.start_offset(name, n) for n in range(len(firsts[name]))]
         if query.topic_ids.get(name) != ids.get(name) and not _has_moved_offsets(query, name, mirrored.mirrors, remedy):

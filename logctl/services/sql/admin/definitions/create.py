@@ -16,6 +16,7 @@ from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import now_ms
 from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.names import check_name
+from logctl.common.advice import Command
 from logctl.common.errors import AlreadyExists, OperationFailed, UsageError
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definitions import new_queries
@@ -70,9 +71,10 @@ from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRela
 
 Creation = CreateRelation | CreateAsSelect | InsertSelect
 
+
 _RESTORE_ADVICE: Final = (
-    f"after the restore of a backup, get the earlier queries back instead, by adding --topic {DEFINITIONS_TOPIC} to "
-    "`logctl backup restore`"
+    f"after the restore of a backup, get the earlier queries back instead, by adding --topic {DEFINITIONS_TOPIC} "
+    "to `backup restore`"
 )
 
 
@@ -93,7 +95,7 @@ class CreateDefinitions(NamedTuple):
             if options.strict and not isinstance(statement, CreateRelation):
                 raise UsageError(
                     "--strict does not apply to a continuous query, which counts and skips unreadable records",
-                    "leave out --strict; `logctl sql query describe` shows the number of unreadable records",
+                    f"leave out --strict; {Command('sql query describe')} shows the number of unreadable records",
                 )
 
     def resolve(self, session: Session) -> PlannedStatement:
@@ -337,7 +339,7 @@ class _DefinitionDraft:
             self._object(problem, hint, is_tolerant)
         elif not _has_options(query, options):
             problem = f"query {query.id} already runs this statement with other SET properties"
-            self._object(problem, f"`logctl sql query describe` shows them; to change them, {remedy}", is_tolerant)
+            self._object(problem, f"{Command('sql query describe')} shows them; to change them, {remedy}", is_tolerant)
         elif query not in (*self._queries, *self._unsubmitted):
             is_unsubmitted = query.engine == "flink" and query.flink_job_id is None
             if is_unsubmitted and not observe_jobs(self._session, (query.id,)).states:
@@ -369,7 +371,7 @@ class _DefinitionDraft:
                 sentence = f"query {query.id} exists, but does not run: {problem}"
                 self._object(
                     sentence,
-                    advice or "`logctl sql query list` shows the state of each query",
+                    advice or f"{Command('sql query list')} shows the state of each query",
                     is_tolerant or not is_flink,
                 )
             elif is_flink and state == "unknown":

@@ -11,6 +11,7 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.description import Support, description_of
 from logctl.client.names import MisspelledTopic, check_name
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.rules import (
@@ -62,7 +63,7 @@ class DraftTopics:
             self._warn(
                 f"topic {name} gets only {counted(brokers, 'replica')} instead of the {replicas} of its source topic "
                 f"{source}, because too few brokers are running. When the brokers are back, run "
-                f"`logctl reassign execute --replication-factor {name}={replicas}`"
+                f"{Command(t'reassign execute --replication-factor {name}={replicas}')}"
             )
             replicas = brokers
         self.new[name] = CreateTopic(

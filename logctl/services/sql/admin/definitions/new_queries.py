@@ -18,7 +18,7 @@ from logctl.common.errors import AccessDenied, Declined, UsageError
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definitions.store import read_statuses
 from logctl.services.sql.admin.masking import masking_rules
-from logctl.services.sql.admin.queries.reads import START_SERVICE, describe_election
+from logctl.services.sql.admin.queries.reads import describe_election, start_service_advice
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.status import STATUS_TOPIC
@@ -117,4 +117,4 @@ def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> 
             return []
     if failure is not None:
         return [f"cannot check whether the SQL service, which the query needs, is running: {failure.message}"]
-    return [f"no SQL service runs for this cluster, so the query gives no results yet: {START_SERVICE}"]
+    return [f"no SQL service runs for this cluster, so the query gives no results yet: {start_service_advice()}"]

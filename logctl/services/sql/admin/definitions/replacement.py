@@ -13,6 +13,7 @@ from copy import deepcopy
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
+from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.plans import edit_plan, stop_plans
@@ -75,7 +76,7 @@ class Replacements:
             del self._draft.queries[query.id]
             new = new._replace(is_paused=query.is_paused and new.engine == "logctl")
             if new.is_paused:
-                self.warnings.append(f"the query of {label(old)} stays paused until `logctl sql query resume`")
+                self.warnings.append(f"the query of {label(old)} stays paused until {Command('sql query resume')}")
             if (
                 topic
                 and self.emptied_topics.isdisjoint(new.input_topics)
@@ -129,7 +130,7 @@ class Replacements:
             if any(first < min(end, foreign_end) for (first, end), foreign_end in zip(held, ends, strict=False)):
                 raise OperationFailed(
                     f"{problem} the records that topic {topic.name} had before the {old.kind.lower()} was created",
-                    f"{other_way}, or first delete all records with `logctl topic trim {topic.name} --to-latest`",
+                    f"{other_way}, or first delete all records with {Command(t'topic trim {topic.name} --to-latest')}",
                 )
 
     def _own_query(self, relation: SqlRelation) -> QueryDefinition | None:

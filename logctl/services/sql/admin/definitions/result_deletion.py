@@ -30,6 +30,7 @@ from logctl.client.deadline import now_ms, wait_until
 from logctl.client.positions import END
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.producing.transactions import DEFAULT_TIMEOUT_MS
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, OperationFailed, StalePlan
 from logctl.services.sql.admin.definitions.new_queries import existing_topic, refuse_reserved_topic
 from logctl.services.sql.admin.definitions.plans import QUERY
@@ -39,7 +40,10 @@ from logctl.services.sql.model.definitions import QueryDefinition, query_documen
 from logctl.services.sql.model.status import STALE_AFTER_MS, query_group
 
 _STOP_WAIT_S: Final = 2 * STALE_AFTER_MS / 1000
-_REPEAT: Final = "check the queries with `logctl sql query list`, and repeat the statement"
+
+
+def _repeat_hint() -> str:
+    return f"check the queries with {Command('sql query list')}, and repeat the statement"
 
 
 class DeleteResultsArguments(TypedDict):
@@ -77,7 +81,7 @@ def _check_deletion(session: Session, name: str) -> CompactedTopic | None:
     if any(lacks_operation(allowed, operation) for operation in ("delete", "describe-configs")):
         raise AccessDenied(
             f"replacing the results in topic {name} needs Delete and DescribeConfigs on that topic",
-            "ask an administrator to grant these rights with `logctl acl grant`, or to run the statement",
+            f"ask an administrator to grant these rights with {Command('acl grant')}, or to run the statement",
         )
     read_statuses(cluster, deadline, now_ms())  # the step needs this right too
     if compacted := compacted_topics(session, [name]).get(name):
@@ -110,7 +114,9 @@ def delete_results(session: Session, arguments: DeleteResultsArguments, dry: boo
     """Delete the topic's records. The end offsets are read before the definitions, so no new result is among them."""
     name = arguments["emptied_topic"]
     if existing_topic(session, name).id_text != arguments["topic_id"]:
-        raise StalePlan(f"topic {name} has been deleted and created again since this change was planned", _REPEAT)
+        raise StalePlan(
+            f"topic {name} has been deleted and created again since this change was planned", _repeat_hint()
+        )
     if dry:
         return {}
     _await_end(session, arguments["old_query"])
@@ -120,7 +126,9 @@ def delete_results(session: Session, arguments: DeleteResultsArguments, dry: boo
         return {}
     for query in definitions.queries.values():
         if name in (*query.input_topics, query.sink.topic):
-            raise StalePlan(f"query {query.id} has begun to use topic {name} since this change was planned", _REPEAT)
+            raise StalePlan(
+                f"query {query.id} has begun to use topic {name} since this change was planned", _repeat_hint()
+            )
     deletion: TrimArguments = {"cuts": [[*partition, end] for partition, end in ends.items()]}
     if arguments["own_settings"] is not None:
         deletion["own_settings"] = arguments["own_settings"]
@@ -138,7 +146,7 @@ def _await_end(session: Session, query_id: str) -> None:
         return not status or status.is_stale(now_ms())
 
     if not wait_until(has_ended, patience, checks_at_end=False):
-        raise OperationFailed(f"the SQL service has not stopped query {query_id}", _REPEAT)
+        raise OperationFailed(f"the SQL service has not stopped query {query_id}", _repeat_hint())
     session.deadline.extend(patience.elapsed_s)
     with suppress(AccessDenied):  # the transaction of a killed service then ends with its timeout
         requests = TransactionRequests(cluster, query_group(query_id))

@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.listings.wording import join_names
 from logctl.client.names import near_names
+from logctl.common.advice import Command
 from logctl.common.errors import NotFound, OperationFailed, StalePlan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import (
@@ -168,7 +169,7 @@ def refuse_users(problem: str, users: Sequence[QueryDefinition]) -> None:
     """Raise OperationFailed, with the way past them, if there are queries that prevent a replacement."""
     ways = []
     if inserts := [query.id for query in users if query.is_insert]:
-        ways.append(f"first run `logctl sql query terminate {' '.join(inserts)}`")
+        ways.append(f"first run {Command(t'sql query terminate {inserts}')}")
     if results := [label(query.sink) for query in users if not query.is_insert]:
         ways.append(f"after this statement, in the same command, also CREATE OR REPLACE {', '.join(results)}")
     if ways:
@@ -191,7 +192,7 @@ def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
 def unreadable_hint(key: str) -> str:
     removal = f"write a tombstone for the key {key} to topic {DEFINITIONS_TOPIC} to remove the stream or table"
     if key.startswith(QUERY_PREFIX):
-        removal = f"run `logctl sql query terminate {key.removeprefix(QUERY_PREFIX)}`"
+        removal = f"run {Command(t'sql query terminate {key.removeprefix(QUERY_PREFIX)}')}"
     return f"use the version of logctl that stored the SQL definition, or {removal}"
 
 
@@ -204,9 +205,10 @@ def _check_drop(definitions: SqlDefinitions, relation: SqlRelation) -> None:
     readers, writers = definitions.readers_of(relation.name), definitions.writers_of(relation.name)
     if readers or writers:
         uses = [*(f"query {query.id} reads it" for query in readers), *(f"query {q.id} writes to it" for q in writers)]
-        ids = " ".join(dict.fromkeys(query.id for query in (*readers, *writers)))
+        ids = list(dict.fromkeys(query.id for query in (*readers, *writers)))
         raise OperationFailed(
-            f"cannot drop {label(relation)}: {join_names(uses, 5)}", f"first run `logctl sql query terminate {ids}`"
+            f"cannot drop {label(relation)}: {join_names(uses, 5)}",
+            f"first run {Command(t'sql query terminate {ids}')}",
         )
 
 
@@ -228,7 +230,7 @@ def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
         if (other.statement, other.inputs, other.sink) == (query.statement, query.inputs, query.sink):
             raise OperationFailed(
                 f"query {other.id} runs the same statement, and a second query would write each result twice",
-                f"to replace the query, first run `logctl sql query terminate {other.id}`",
+                f"to replace the query, first run {Command(t'sql query terminate {other.id}')}",
             )
         if "TABLE" in (other.sink.kind, query.sink.kind):
             raise OperationFailed(
@@ -281,5 +283,9 @@ def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition
             return found
     near = near_names(word.upper(), [*definitions.queries, *(q.sink.name for q in definitions.queries.values())])
     meant = (f"the query {one}" if one in definitions.queries else f"the query that writes to {one}" for one in near)
-    hint = f"did you mean {' or '.join(dict.fromkeys(meant))}?" if near else "`logctl sql query list` lists the queries"
+    hint = (
+        f"did you mean {' or '.join(dict.fromkeys(meant))}?"
+        if near
+        else f"{Command('sql query list')} lists the queries"
+    )
     raise OperationFailed(f"no query has the id {word} or writes to a stream or table of that name", hint)

@@ -19,6 +19,7 @@ from logctl.admin.records.masks import MASK
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import now_ms
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.sql.admin.adhoc.reads import AdhocReads, RecordParts, sample_spans
 from logctl.services.sql.admin.answer import SqlOptions
@@ -79,7 +80,7 @@ class SampleChecks:
             if oldest_ms < _expired_before_ms(settings):
                 advice = "set a longer RETENTION_MS in WITH (...), or RETENTION_MS=-1 for no limit"
                 if sink not in self._new_topics:
-                    advice = f"raise its RETENTION_MS with `logctl topic alter {sink} --config retention.ms=-1`"
+                    advice = f"raise its RETENTION_MS with {Command(t'topic alter {sink} --config retention.ms=-1')}"
                 return [
                     f"results of {label(plan.sink)} will expire on arrival: they keep their event time, which is up "
                     f"to {duration_text(now_ms() - oldest_ms)} ago in a sample, and topic {sink} has a retention of "

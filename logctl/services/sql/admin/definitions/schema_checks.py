@@ -7,8 +7,8 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from logctl.admin.contexts.session import Session
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
-from logctl.common.system.shell_words import quote
 from logctl.services.sql.admin.definitions.rules import label
 from logctl.services.sql.admin.registry_schemas import level_remedy, registry_schemas
 from logctl.services.sql.model.continuous.plan import FormatOptions, QueryPlan, SqlRelation
@@ -77,7 +77,7 @@ def check_existing_subjects(
             continue
         remedy = level_remedy(part.subject)
         if has_new_topic:
-            remedy = f"delete the subject with `logctl schema delete {quote(part.subject)}`"
+            remedy = f"delete the subject with {Command(t'schema delete {part.subject}')}"
         with suppress(AccessDenied):  # the service has its own login
             warnings += check_subject(session, query, part, remedy)
     return warnings

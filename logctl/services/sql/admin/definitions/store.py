@@ -18,6 +18,7 @@ from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline, now_ms, wait_until
 from logctl.client.positions import BEGINNING, END, Position, PositionKind
 from logctl.client.routing import Cluster, refusal
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.common.releases import refuse_old_peers
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
@@ -128,7 +129,7 @@ def _attempt(cluster: Cluster, deadline: Deadline, decide: Callable[[SqlDefiniti
     if not _becomes_readable(cluster, writer.write([(_FENCE_KEY, None)]), deadline):
         raise OperationFailed(
             f"a write to topic {DEFINITIONS_TOPIC} did not become visible to read_committed consumers {deadline.limit}",
-            f"an open transaction may block topic {DEFINITIONS_TOPIC}: `logctl txn list` lists the transactions",
+            f"an open transaction may block topic {DEFINITIONS_TOPIC}: {Command('txn list')} lists the transactions",
         )
     if records := decide(read_definitions(cluster, deadline)):
         _becomes_readable(cluster, writer.write(records), deadline)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from logctl.common.advice import Command
 from logctl.services.sql.model.continuous.plan import SqlRelation
 
 _KAFKA_RETENTION_MS: Final = 7 * 24 * 3_600_000
@@ -57,5 +58,5 @@ def retention_difference(relation: SqlRelation, retention_ms: int, actual: Mappi
 
 def alter_command(topic: str, settings: Mapping[str, str]) -> str:
     """Return the command that gives the topic these settings, quoted for a message."""
-    flags = " ".join(f"--config {name}={value}" for name, value in settings.items())
-    return f"`logctl topic alter {topic} {flags}`"
+    flags = [word for name, value in settings.items() for word in ("--config", f"{name}={value}")]
+    return str(Command(t"topic alter {topic} {flags}"))

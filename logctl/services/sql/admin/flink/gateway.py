@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.contexts.services import service_of
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.http_json import JsonService
 from logctl.security.secrets import HIDDEN
@@ -98,7 +99,8 @@ class FlinkOperation:
             if deadline.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
                     f"Flink did not finish a statement {deadline.limit}",
-                    "run `logctl sql query list` to see the state of the queries, and allow more time with --timeout",
+                    f"run {Command('sql query list')} to see the state of the queries, and allow more time with "
+                    "--timeout",
                 )
 
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.flink.gateway import LEAST_STATEMENT_S, FlinkSession, gateway_of
@@ -99,7 +100,7 @@ def _readings(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> d
             raise OperationFailed(
                 f"partition {gone[0]} of topic {topic} no longer holds offset {starts[gone[0]]}, "
                 f"where query {query.id} starts",
-                f"run `logctl sql query terminate {query.id}`, and create the query again",
+                f"run {Command(t'sql query terminate {query.id}')}, and create the query again",
             )
         reading = sampled_reading(cluster, held, deadline)
         readings[topic] = reading._replace(start_offsets=starts, group_id=query.group_id)
@@ -193,7 +194,7 @@ def stop_query(session: Session, query: QueryDefinition) -> None:
             if patience.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
                     f"the Flink job of query {query.id} did not stop in time and is still {job.state}",
-                    "run `logctl sql query list` to check whether the query's Flink job has stopped",
+                    f"run {Command('sql query list')} to check whether the query's Flink job has stopped",
                 )
             patience.pause(_POLL_S)
     left_open = _transactional_ids(cluster, ("Ongoing",), deadline)

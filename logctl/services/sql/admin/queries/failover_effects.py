@@ -9,9 +9,9 @@ from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.mirror.admin.service_effects import failovers_in
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -34,17 +34,19 @@ from logctl.services.sql.model.saved_state import needs_state
 from logctl.wire.primitives import uuid_text
 
 _NAMED_QUERIES: Final = 100
-_SAVING: Final = (
-    "the restart overwrites such a table's rows with results of the remaining records alone, also in sinks; if you "
-    "need the present rows, save them before the restart with `logctl record consume TOPIC -o json`"
-)
+
+
+def _saving_advice() -> str:
+    return (
+        "the restart overwrites such a table's rows with results of the remaining records alone, also in sinks; if you "
+        f"need the present rows, save them before the restart with {Command('record consume TOPIC -o json')}"
+    )
 
 
 def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the consequences of each failover in the plan."""
     for failover in failovers_in(plan, session):
-        for consequence in _query_consequences(session, *failover):
-            yield consequence._replace(advice=with_commands_for(session.target, consequence.advice))
+        yield from _query_consequences(session, *failover)
 
 
 def _query_consequences(
@@ -97,7 +99,7 @@ def _of_left(queries: Sequence[QueryDefinition], definition: MirrorDefinition) -
     if definition.has_prefix:
         advice = "define the queries on the target with the prefixed topics, and with result topics of their own"
     else:
-        advice = f"to carry the queries over, first add --topic {DEFINITIONS_TOPIC} to `logctl mirror run`"
+        advice = f"to carry the queries over, first add --topic {DEFINITIONS_TOPIC} to `mirror run`"
     effect = (
         "the definitions stay on the source cluster; a query that is defined anew on the target reads the copied "
         "input from its beginning, and repeats the results that were copied"
@@ -156,7 +158,9 @@ def _of_carried(
             effect += ", and the rows count the records that `mirror resume` has kept, which --from state leaves out"
         histories = input_histories(session, tables, source)  # offsets in a new copy start at 0
         changes = [sentence for query in tables for sentence in result_changes(query, histories, query)]
-        yield _warning("sql-tables-recomputed", tables, "; ".join((effect, *changes)), _SAVING if changes else "")
+        yield _warning(
+            "sql-tables-recomputed", tables, "; ".join((effect, *changes)), _saving_advice() if changes else ""
+        )
 
 
 def _of_target(

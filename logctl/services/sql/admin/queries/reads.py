@@ -13,6 +13,7 @@ from logctl.client.admin.groups import describe
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_patterns
 from logctl.services.sql.admin.definitions.rules import find_queries, unreadable_hint
@@ -32,12 +33,15 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.services.sql.admin.flink.jobs import FlinkJob
 
-START_SERVICE: Final = "start the SQL service with `logctl sql run`"
 UNASSIGNED: Final = "unassigned"
 _AHEAD_MAX_MS: Final = 3_600_000
 """The default of message.timestamp.after.max.ms."""
 _PATIENCE_S: Final = 5.0
 _FLINK_STATES: Final = {"RUNNING": "running", "RESTARTING": "waiting", "FAILING": "waiting", "FAILED": "failed"}
+
+
+def start_service_advice() -> str:
+    return f"start the SQL service with {Command('sql run')}"
 
 
 class QueryCondition(NamedTuple):
@@ -102,7 +106,7 @@ def _mirror_conditions(
                 awaited = copied.mirror.mirror if copied.mirror.is_unfinished else None
                 advice = copied.advice
                 if condition.state == UNASSIGNED and query.engine == "logctl" and not awaited:
-                    advice = f"{START_SERVICE}; {advice}"
+                    advice = f"{start_service_advice()}; {advice}"
                 found[query.id] = condition._replace(problem=copied.problem, advice=advice, awaited_mirror=awaited)
             elif (mirror := mirrored.running_competitor(query)) and (
                 condition.state == UNASSIGNED or condition.problem == waiting_problem(query, mirror)
@@ -141,8 +145,8 @@ def expiry_conditions(
             expired[query.id] = conditions[query.id]._replace(
                 problem=f"the query's results expire on arrival: their event time is at least {duration_text(age_ms)} "
                 f"ago, and topic {topic} has a retention of {duration_text(int(retention))}",
-                advice=f"run `logctl topic alter {topic} --config retention.ms=-1`; "
-                f"`logctl sql query restart {query.id} --from earliest` then writes all results again",
+                advice=f"run {Command(t'topic alter {topic} --config retention.ms=-1')}; "
+                f"{Command(t'sql query restart {query.id} --from earliest')} then writes all results again",
                 has_expired_results=True,
             )
     return expired
@@ -178,7 +182,7 @@ def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms
             return QueryCondition("paused", status=status)
         if status is not None and status.state == "failed":
             return QueryCondition("failed", status.problem, status.advice, status=status)
-        return QueryCondition(UNASSIGNED, "no SQL service runs the query", START_SERVICE, status=status)
+        return QueryCondition(UNASSIGNED, "no SQL service runs the query", start_service_advice(), status=status)
     state: str = status.state
     if query.is_paused and state not in ("paused", "failed"):
         state = "pausing"
@@ -203,7 +207,7 @@ def _has_late_records(query: QueryDefinition) -> bool:
 
 
 def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryCondition:
-    restart = f"submit a new job with `logctl sql query restart {query.id} --from earliest`"
+    restart = f"submit a new job with {Command(t'sql query restart {query.id} --from earliest')}"
     if job is None:
         return QueryCondition(UNASSIGNED, "Flink has no job for the query", restart)
     state = _FLINK_STATES.get(job.state, UNASSIGNED if job.has_ended else "starting")
@@ -224,8 +228,8 @@ def _lost_topic_conditions(
             problem = lost.problem("result" if lost.name == query.sink.topic else "input")
             repair = "check the topic's partitions and settings" if lost.is_replaced else f"create topic {lost.name}"
             advice = (
-                f"run `logctl sql query terminate {query.id}`; or {repair}, and run "
-                f"`logctl sql query restart {query.id} --from earliest`"
+                f"run {Command(t'sql query terminate {query.id}')}; or {repair}, and run "
+                f"{Command(t'sql query restart {query.id} --from earliest')}"
             )
             conditions[query.id] = QueryCondition("failed", problem, advice, of_jobs[query.id].instance)
     return conditions
@@ -339,7 +343,7 @@ def _late_advice(query: QueryDefinition) -> str | None:
     advice = "create the query again with a longer GRACE PERIOD"
     if plan.has_partition_time:  # a pause makes no record late
         return advice
-    wait = "--idle-after of `logctl sql run`" if query.idle_wait_ms is None else duration_text(query.idle_wait_ms)
+    wait = "--idle-after of `sql run`" if query.idle_wait_ms is None else duration_text(query.idle_wait_ms)
     return (
         f"{advice}; if a partition pauses while others go on, first SET 'max.task.idle.ms' to more than the pause, "
         f"because the watermark waits for an idle partition only for {wait}"

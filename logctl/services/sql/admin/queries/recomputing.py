@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.positions import ranges
+from logctl.common.advice import Command
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.input_history import InputHistory, result_changes
 from logctl.services.sql.model.mirrored import restart_command
@@ -124,8 +125,8 @@ def _affected(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefiniti
 
 def _pausing_steps(queries: Sequence[QueryDefinition]) -> Iterator[str]:
     if ids := [query.id for query in queries if query.engine == "logctl"]:
-        yield f"`logctl sql query pause {' '.join(ids)}`"
-        yield "`logctl sql query list` until they have stopped"
+        yield str(Command(t"sql query pause {ids}"))
+        yield f"{Command('sql query list')} until they have stopped"
 
 
 def recomputing_steps(
@@ -137,7 +138,7 @@ def recomputing_steps(
     pausable = [query for query in affected if query.engine == "logctl"]
     yield from _pausing_steps(affected)
     for topic in dict.fromkeys((*emptied_inputs, *(query.sink.topic for query in affected))):
-        yield f"`logctl topic trim {topic} --to-latest`"
+        yield str(Command(t"topic trim {topic} --to-latest"))
     jobs = [query for query in reversed(affected) if query not in pausable]
     for query in (*jobs, *pausable):  # a Flink job still runs, and must end before its input is written again
         yield restart_command(query, "earliest")

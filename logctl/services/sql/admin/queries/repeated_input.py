@@ -9,7 +9,6 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.common.errors import AccessDenied
 from logctl.services.sql.admin.definitions.store import read_definitions
@@ -34,8 +33,7 @@ def repeat_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
         return
     for step in plan.steps:
         name, topics = step.arguments["name"], step.arguments["topics"]
-        for entry in _of_known_topics(name, topics, queries) if topics else _of_unknown_topics(name, queries):
-            yield entry._replace(advice=with_commands_for(session.target, entry.advice))
+        yield from _of_known_topics(name, topics, queries) if topics else _of_unknown_topics(name, queries)
 
 
 def _stream_topics(queries: Sequence[QueryDefinition]) -> set[str]:

@@ -30,6 +30,7 @@ from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined, OperationFailed
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.service_rights import (
@@ -92,7 +93,7 @@ def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefi
         named = ", ".join(f"{operation.title()} on topic {topic}" for operation, topic in lacking)
         raise AccessDenied(
             f"the author of a continuous query needs the rights that the query uses, and this login lacks {named}",
-            "ask an administrator to grant these rights with `logctl acl grant`, or to define the query",
+            f"ask an administrator to grant these rights with {Command('acl grant')}, or to define the query",
         )
 
 
@@ -137,7 +138,7 @@ def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAcce
 
 def _changelog_warnings(queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool) -> list[str]:
     """A warning if a query may have state, and its changelog is open to everyone or closed to the service."""
-    command = changelog_grant(SERVICE_PRINCIPAL if has_service else "User:NAME")
+    command = str(changelog_grant(SERVICE_PRINCIPAL if has_service else "User:NAME"))
     command += "" if has_service else " for the login of the SQL service"
     for query in queries:
         if query.engine != "logctl" or (query.sink.kind == "STREAM" and len(query.inputs) == 1):
@@ -173,7 +174,7 @@ def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadl
     except AccessDenied:
         warning = (
             f"this login cannot check or grant the rights of the SQL service, which needs {_text(needed)}; without "
-            "them the query waits, and `logctl sql query describe` shows the command for an administrator"
+            f"them the query waits, and {Command('sql query describe')} shows the command for an administrator"
         )
         return Plan("", warnings=(warning,))
     if access is None:
@@ -332,8 +333,10 @@ def _text(rules: Iterable[Rule]) -> str:
 
 
 def _commands(rules: Iterable[Rule]) -> str:
-    return ", ".join(
-        f"`logctl acl grant --principal {rule.principal} --operation {rule.operation} --{rule.resource_type} "
-        f"{rule.resource_name}{' --pattern prefixed' * (rule.pattern_type == 'prefixed')}`"
-        for rule in rules
-    )
+    return ", ".join(str(_grant_command(rule)) for rule in rules)
+
+
+def _grant_command(rule: Rule) -> Command:
+    resource = [f"--{rule.resource_type}", rule.resource_name]
+    resource += ["--pattern", "prefixed"] if rule.pattern_type == "prefixed" else []
+    return Command(t"acl grant --principal {rule.principal} --operation {rule.operation} {resource}")

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.listings.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, list_offsets
+from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.services.sql.admin.answer import OutdatedRelation, SqlOptions
 from logctl.services.sql.admin.queries.drops import dropped_count, drops_text, with_committed_counts
@@ -61,7 +62,7 @@ class WriterChecks:
         notices, outdated = [], {}
         for query in queries:
             role = "its query" if query.sink.topic == relation.topic else "the upstream query"
-            advice = f"see `logctl sql query describe {query.id}`"
+            advice = f"see {Command(t'sql query describe {query.id}')}"
             if problem := self._problems[query.id]:
                 effect = "may get no new results" if problem.is_complete else "may be out of date"
                 notice = f"{relation.kind.lower()} {relation.name} {effect}: {role} {query.id} {problem.words}"
@@ -72,7 +73,7 @@ class WriterChecks:
                 notice = f"{relation.kind.lower()} {relation.name} may be incomplete: {role} {query.id} {drops}"
                 count = dropped_count(self._statuses[query.id])
                 if self._options.strict and not self._options.is_playbook_check and count > self._options.max_dropped:
-                    raise OperationFailed(notice, f"{advice}; `logctl sql --strict --max-dropped {count}` accepts that")
+                    raise OperationFailed(notice, f"{advice}; --max-dropped {count} accepts that")
                 notices.append(f"{notice}; {advice}")
         if outdated:
             raise OutdatedRelation("; ".join(outdated), next(iter(outdated.values())))

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Final, cast, get_args
 
+from logctl.common.advice import Command
 from logctl.services.sql.model.continuous.plan import DataFormat, FormatOptions, NullableForm
 from logctl.services.sql.model.ksql.refusals import refusal
 from logctl.services.sql.model.ksql.statements import TextPosition
@@ -88,6 +89,6 @@ def _schema_id(given: _Given, name: str) -> int | None:
         return None
     text, position = given[name]
     if not re.fullmatch("[0-9]{1,10}", text) or int(text) >= 2**31:
-        hint = "`logctl schema list` shows the ids."
+        hint = f"{Command('schema list')} shows the ids."
         raise refusal(position, f"{name} {text!r} is not the id of a schema.", hint)
     return int(text)

@@ -66,7 +66,7 @@ _UNSUPPORTED: Final = {
     "SHOW PROPERTIES": _PROPERTIES,
     "SHOW TYPES": _TYPES,
     "SHOW VARIABLES": _VARIABLES,
-    "EXPLAIN": "`logctl sql query describe` shows the details of a running query.",
+    "EXPLAIN": "The command `sql query describe` shows the details of a running query.",
     "ALTER": "To change a stream or table, give its whole definition with CREATE OR REPLACE.",
     "DEFINE": _VARIABLES,
     "UNDEFINE": _VARIABLES,
@@ -74,7 +74,7 @@ _UNSUPPORTED: Final = {
     "SPOOL": "To save results in a file, redirect the output of `logctl sql`.",
     "ASSERT": "To assert a condition, use a `check` step in a logctl playbook.",
     "UPDATE": "To update a table's row, INSERT a new row with that row's key.",
-    "DELETE": "To delete a table's row, produce a tombstone for its key with `logctl record produce`.",
+    "DELETE": "To delete a table's row, produce a tombstone for its key with the command `record produce`.",
 }
 
 

@@ -19,7 +19,7 @@ _SUPPORTED: Final = (
 )
 _HINTS: Final = {
     "KEY": "Mark the key column in the column list with KEY or PRIMARY KEY.",
-    "CLEANUP_POLICY": "Set the topic's cleanup.policy with `logctl config set`, not in the SQL statement.",
+    "CLEANUP_POLICY": "Set the topic's cleanup.policy with the command `config set`, not in the SQL statement.",
 }
 _MAX_COUNTS: Final = {"PARTITIONS": 2**31 - 1, "REPLICAS": 2**15 - 1, "RETENTION_MS": 2**63 - 1}
 

@@ -8,6 +8,7 @@ from decimal import Decimal
 
 from sqlglot import exp
 
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlExpression, SqlRelation
 from logctl.services.sql.model.database import quote_name
@@ -63,7 +64,7 @@ def values_query(statement: InsertValues, relation: SqlRelation, now_ms: int) ->
 def _check_names(names: list[str], known: dict[str, str], relation: SqlRelation) -> None:
     for name in names:
         if name in dict(relation.header_columns):
-            hint = "Write records with headers with `logctl record produce`."
+            hint = f"Write records with headers with {Command('record produce')}."
             raise UsageError(f"INSERT INTO cannot write the header column {name}.", hint)
         if name not in known:
             message = f"There is no column {name} in the {relation.kind.lower()} {relation.name}."
