@@ -32,7 +32,7 @@ def read_statements(argument: str | None, files: Sequence[str]) -> list[ScriptSt
     if argument is not None and files:
         raise UsageError("an SQL statement as an argument cannot be combined with --file")
     if argument == "run":
-        raise UsageError("the options of `logctl sql run` must come after `run`")
+        raise UsageError("the options of `sql run` must come after `run`")
     if argument is not None and argument != STDIN:
         return _required(statements_of(argument, ""), "the argument")
     statements = []

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -121,7 +122,7 @@ class ChangeOffsets(NamedTuple):
 
     name: str
     offsets: Offsets | None = None
-    warnings: tuple[str, ...] = ()
+    consequences: tuple[Consequence, ...] = ()
 
     def check(self) -> None:
         pass
@@ -165,7 +166,7 @@ class ChangeOffsets(NamedTuple):
             None if _has_secret(before) else undo,
         )
         change = Change(resource, {"offsets": before}, {"offsets": after})
-        return Plan(title, (change,), (step,), warnings=self.warnings, wants=self.wants())
+        return Plan(title, (change,), (step,), consequences=self.consequences, wants=self.wants())
 
 
 def _has_secret(offsets: Offsets, secrets: Iterable[Secret] = ()) -> bool:
@@ -173,7 +174,7 @@ def _has_secret(offsets: Offsets, secrets: Iterable[Secret] = ()) -> bool:
     return any(HIDDEN in masked_text(text, secrets) for text in texts)
 
 
-def check_offsets(api: ConnectApi, name: str, offsets: Offsets) -> tuple[str, ...]:
+def check_offsets(api: ConnectApi, name: str, offsets: Offsets) -> tuple[Consequence, ...]:
     """As `check_sink_offsets`, for the offsets that differ from the present ones."""
     connector = read_connector(api, name)
     if connector is None or connector.type != "sink":

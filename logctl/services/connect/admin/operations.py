@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.listings.wording import counted
@@ -112,10 +113,10 @@ class SetConnectorState(NamedTuple):
         if present == self.state == RUNNING and connector.failures:  # the step reports the failure
             resource = Resource(CONNECTOR, name)
             step = _state_step(name, present, RUNNING)._replace(undo=None)
-            return Plan("", (Change(resource, {}, {}),), (step,), warnings=_failure_warnings(connector))
+            return Plan("", (Change(resource, {}, {}),), (step,), consequences=_failure_warnings(connector))
         if present == self.state:
             note = f"connector {name} is {'not paused or stopped' if present == RUNNING else f'{present} already'}"
-            return Plan("", notes=(note,), warnings=_failure_warnings(connector))
+            return Plan("", notes=(note,), consequences=_failure_warnings(connector))
         change = Change(Resource(CONNECTOR, name), {"state": present}, {"state": self.state})
         return Plan("", (change,), (_state_step(name, present, self.state),))
 
@@ -184,9 +185,13 @@ def _joined(verb: str, names: Sequence[str], parts: Sequence[Plan], wants: Snaps
     return plan._replace(notes=() if plan.steps else plan.notes or ("no connector was selected",), wants=wants)
 
 
-def _failure_warnings(connector: Connector) -> tuple[str, ...]:
+def _failure_warnings(connector: Connector) -> tuple[Consequence, ...]:
     advice = f"to restart the failed connector or tasks, run {Command('connector restart --failed')}"
-    return (f"connector {connector.name}: {connector.cause}; {advice}",) if connector.failures else ()
+    if not connector.failures:
+        return ()
+    return (
+        warning("connector-failed", f"connector {connector.name}: {connector.cause}", advice, connector=connector.name),
+    )
 
 
 def _state_step(name: str, present: str, wanted: str) -> Step:
@@ -221,7 +226,8 @@ def _applied(definition: ConnectorDefinition, snapshot: Snapshot) -> Plan:
         part = _updated(present, config, rules, definition.state)
     added = [key for key in config if present is None or key not in present.settings]
     misspelt = _misspelt(name, added, plugin.get("settings", ()))
-    return part._replace(warnings=(*definition.warnings, *part.warnings, *misspelt))
+    ignored = (*definition.warnings, *misspelt)
+    return part.with_consequences(warning("connector-setting-ignored", text, connector=name) for text in ignored)
 
 
 def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dict[str, str]:
@@ -305,7 +311,7 @@ def _updated(present: Connector, config: _Stored, rules: MaskingRules, state: st
         steps.insert(len(steps) if state == RUNNING else 0, _state_step(name, present.target_state, state))
     if not steps:
         note = f"connector {name} already has the requested settings"
-        return Plan("", notes=(note,), warnings=_failure_warnings(present))
+        return Plan("", notes=(note,), consequences=_failure_warnings(present))
     return Plan("", (Change(Resource(CONNECTOR, name), before, after),), tuple(steps))
 
 

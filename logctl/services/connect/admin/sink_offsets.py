@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
@@ -28,23 +29,25 @@ class UnknownPartitions(NotFound):
     """An offset is for a partition that does not exist."""
 
 
-def check_sink_offsets(api: ConnectApi, connector: Connector, offsets: Mapping[str, str | None]) -> tuple[str, ...]:
+def check_sink_offsets(
+    api: ConnectApi, connector: Connector, offsets: Mapping[str, str | None]
+) -> tuple[Consequence, ...]:
     """Warnings of offsets outside the log, or that the brokers could not be asked. Raises UnknownPartitions."""
     positions = _positions(offsets) if connector.type == "sink" else {}
     if not positions:
         return ()
     unchecked = f"the partitions and offsets given for connector {connector.name} were not checked against the brokers"
     if _OTHER_BROKERS in connector.settings:
-        return (f"{unchecked}: the connector sets {_OTHER_BROKERS}",)
+        return (warning("connector-offsets-unchecked", f"{unchecked}: the connector sets {_OTHER_BROKERS}"),)
     try:
         return _compare(api, positions, api.deadline.at_most(min(_TIMEOUT_S, api.deadline.left_s / 3)))
     except Cancelled, UnknownPartitions:
         raise
     except LogctlError as error:
-        return (f"{unchecked}: {error.message}",)
+        return (warning("connector-offsets-unchecked", f"{unchecked}: {error.message}"),)
 
 
-def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline: Deadline) -> tuple[str, ...]:
+def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline: Deadline) -> tuple[Consequence, ...]:
     check_same_cluster(api, deadline)
     snapshot = observe_topics(api.cluster, SnapshotRequest(tuple({topic for topic, _ in positions})), deadline)
     existing = {(name, partition.number) for name, topic in snapshot.topics.items() for partition in topic.partitions}
@@ -55,8 +58,16 @@ def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline
     for failure in snapshot.failures.values():
         raise failure
     return tuple(
-        f"offset {positions[topic, number]} is outside the log of {topic}:{number} (offsets {log.first} to {log.end}); "
-        "the sink connector will continue where its auto.offset.reset points, by default at the oldest record"
+        warning(
+            "connector-offset-outside-log",
+            f"offset {positions[topic, number]} is outside the log of {topic}:{number} (offsets {log.first} to "
+            f"{log.end}); the sink connector would continue where its auto.offset.reset points, by default at the "
+            "oldest record",
+            "give an offset within the log",
+            topic=topic,
+            partition=number,
+            offset=positions[topic, number],
+        )
         for (topic, number), log in ranges(api.cluster, positions, False, deadline).items()
         if not log.first <= positions[topic, number] <= log.end
     )

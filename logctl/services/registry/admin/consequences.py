@@ -5,14 +5,23 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, note, notes_only, warning
+from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, join_names
 from logctl.common.advice import Command
+from logctl.schemas.registry_client import IMPORT
 from logctl.services.registry.admin.connection import registry_of
-from logctl.services.registry.admin.settings import COMPATIBILITY, GLOBAL, MODE, guarantees, settings_resource
+from logctl.services.registry.admin.settings import (
+    COMPATIBILITY,
+    GLOBAL,
+    IMPORT_OVER_SCHEMAS,
+    MODE,
+    guarantees,
+    import_over_schemas,
+    settings_resource,
+)
 from logctl.services.registry.admin.subjects import LIVE
 
 _GUARANTEES: Final = {
@@ -67,8 +76,18 @@ def overridden_setting_consequences(plan: Plan, session: Session) -> Iterator[Co
             )
             advice = f"let subjects follow it with {Command(t'schema {setting} default SUBJECT...')}"
             advice += ", or use the mode READONLY_OVERRIDE" * (value == "READONLY")
-            report = warning if setting == MODE else note
-            yield report("setting-overridden", f"{message}: such subjects keep {effect}", advice, subjects=names)
+            entry = warning("setting-overridden", f"{message}: such subjects keep {effect}", advice, subjects=names)
+            yield entry if setting == MODE else entry._replace(severity=Severity.NOTE)
+
+
+def import_mode_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the subjects with schemas that get the mode IMPORT. A step that only restores that mode is left out."""
+    for step in plan.steps:
+        if step.action != "registry.mode" or step.arguments["value"] != IMPORT:
+            continue
+        is_restored = step.arguments["force"] and IMPORT_OVER_SCHEMAS not in plan.allowed
+        if not is_restored and (harm := import_over_schemas(registry_of(session), step.arguments["subject"])):
+            yield harm
 
 
 @notes_only

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.listings.wording import join_names
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.registry_client import (
@@ -35,7 +36,7 @@ class IdReservation(NamedTuple):
     """`ids`: by context, the id that the registry's highest id must be raised to."""
 
     ids: Mapping[str, int]
-    warnings: Sequence[str]
+    consequences: Sequence[Consequence]
 
 
 def highest_ids(registry: SchemaRegistryClient, contexts: Collection[str]) -> dict[str, int]:
@@ -64,12 +65,15 @@ def plan_reservation(
     present, warnings = highest_ids(registry, {*exported, *export.highest_ids}), []
     if reused := [entry for entry in unassigned if entry.id <= present.get(context_of(entry.subject), -1)]:
         named = join_names(f"{entry.id} ({entry.subject}:{entry.version})" for entry in reused)
-        warnings.append(
+        message = (
             f"the import uses schema id {named}, which the registry has passed already; if a permanently deleted "
             "schema had such an id there, its records will be decoded with the imported schema"
         )
+        warnings.append(warning("import-reuses-ids", message))
     if any(context_of(entry.subject) not in export.highest_ids for entry in unassigned):
-        warnings.append(f"the export lacks the source's highest schema id, so {REUSE_RISK}")
+        warnings.append(
+            warning("import-ids-unreserved", f"the export lacks the source's highest schema id, so {REUSE_RISK}")
+        )
     ids = {
         context: schema_id
         for context, schema_id in export.highest_ids.items()
@@ -77,12 +81,14 @@ def plan_reservation(
         and (schema_id > present.get(context, 0) or _has_placeholder(registry, context))
     }
     if ids and (obstacle := _obstacle(registry, ids)):
-        return IdReservation({}, [*warnings, f"ids up to {ids_text(ids)} stay unreserved ({obstacle}): {REUSE_RISK}"])
+        message = f"ids up to {ids_text(ids)} stay unreserved ({obstacle}): {REUSE_RISK}"
+        return IdReservation({}, [*warnings, warning("import-ids-unreserved", message)])
     if ids and not registry.is_logctl():
-        warnings.append(
+        message = (
             f"this registry may forget the reserved ids up to {ids_text(ids)} if it restarts before a new schema is "
             f"registered; repeat the import after such a restart, or {REUSE_RISK}"
         )
+        warnings.append(warning("import-ids-unreserved", message))
     return IdReservation(ids, warnings)
 
 

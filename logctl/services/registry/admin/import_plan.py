@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -349,15 +350,20 @@ class ImportSchemas(NamedTuple):
             raise
         open_gaps = [gap for gap in gaps if gap.missing or gap.new_settings]
         ids, id_warnings = plan_reservation(registry, export, comparison.unassigned)
-        request, sentences = self._replace(directory=str(folder)), (*distinct, *renumberings, *id_warnings)
-        return _ComparedImport(request, export, open_gaps, sentences, ids, bool(renumberings))
+        consequences = (
+            *(warning("import-doubtful", text) for text in distinct),
+            *(warning("import-renumbers", text) for text in renumberings),
+            *id_warnings,
+        )
+        request = self._replace(directory=str(folder))
+        return _ComparedImport(request, export, open_gaps, consequences, ids, bool(renumberings))
 
 
 class _ComparedImport(NamedTuple):
     request: ImportSchemas
     export: RegistryExport
     gaps: Sequence[SubjectGap]
-    warnings: Sequence[str]
+    consequences: Sequence[Consequence]
     highest_ids: Mapping[str, int]
     is_renumbered: bool
 
@@ -369,13 +375,14 @@ class _ComparedImport(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         directory, found = self.request.directory, observed(snapshot, GLOBAL)
-        changes, steps, warnings = [], [], list(self.warnings)
+        changes, steps, warnings = [], [], list(self.consequences)
         if self.gaps or self.highest_ids:
             changes.append(Change(Resource(IMPORT_KIND, directory), {}, {BY_STEP: True}))
             steps.append(self._step())
         wanted = {name: value for name, value in self.export.settings.items() if value and value != found[name]}
         if found[MODE] is None and (mode := wanted.pop(MODE, "READWRITE")) != "READWRITE":
-            warnings.append(f"the export's global mode {mode} is not imported: the schema registry has no modes")
+            message = f"the export's global mode {mode} is not imported: the schema registry has no modes"
+            warnings.append(warning("import-doubtful", message))
         if wanted and not self.request.keep_global:
             if COMPATIBILITY in wanted:
                 refuse_mode(snapshot, None)
@@ -385,7 +392,9 @@ class _ComparedImport(NamedTuple):
             self._mode_notes() if steps else (f"the registry already has everything in the export folder {directory}",)
         )
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
-        return Plan(f"import {directory}", tuple(changes), tuple(steps), notes, tuple(warnings), wants=wants)
+        return Plan(
+            f"import {directory}", tuple(changes), tuple(steps), notes, consequences=tuple(warnings), wants=wants
+        )
 
     def _mode_notes(self) -> tuple[str, ...]:
         overriding = {subject.name for subject in self.export.subjects if _has_override(subject)}

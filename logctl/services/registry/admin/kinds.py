@@ -5,6 +5,7 @@ from typing import Final
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.services.registry.admin.consequences import (
     deleted_version_consequences,
+    import_mode_consequences,
     overridden_setting_consequences,
     setting_consequences,
 )
@@ -23,6 +24,6 @@ SUBJECT_KIND: Final = ResourceKind(
 REGISTRY_KIND: Final = ResourceKind(
     "registry",
     actions=(set_level, set_mode),
-    consequences=(setting_consequences, overridden_setting_consequences),
+    consequences=(setting_consequences, overridden_setting_consequences, import_mode_consequences),
     service="registry",
 )

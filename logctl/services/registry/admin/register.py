@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -91,8 +92,8 @@ class RegisterSchema(NamedTuple):
         if registered and registered[0] in state["stored"] and state["versions"][str(registered[0])] == LIVE:
             older = f"; the latest version is {latest}" if registered[0] != latest else ""
             notes = (f"{_has_schema(self.subject, *registered)}{older}",)
-            ambiguity = (verdict["ambiguity"],) if verdict["ambiguity"] else ()
-            return Plan(title, notes=notes, warnings=ambiguity)
+            ambiguity = (warning("schema-ambiguous", verdict["ambiguity"]),) if verdict["ambiguity"] else ()
+            return Plan(title, notes=notes, consequences=ambiguity)
         refuse_mode(snapshot, self.subject, (*READ_ONLY_MODES, IMPORT))
         if problems := verdict["problems"]:
             raise OperationFailed(
@@ -109,10 +110,16 @@ class RegisterSchema(NamedTuple):
         before = {"latest": latest, "id": state["id"]} if latest else {"latest": None}
         change = Change(resource, before, {"latest": version, BY_STEP: True})
         step = self._step(verdict, latest, version)
-        warnings = (*verdict["warnings"], *(f"subject {self.subject}: {hazard}" for hazard in verdict["hazards"]))
+        warnings = [warning("schema-doubtful", text) for text in verdict["warnings"]]
+        warnings += (
+            warning("schema-alters-values", f"subject {self.subject}: {hazard}", subject=self.subject)
+            for hazard in verdict["hazards"]
+        )
         if self.is_declared and latest is None and state["stored"]:
-            warnings += (_stay_deleted(self.subject, state["stored"]),)
-        return Plan(title, (change,), (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
+            warnings.append(warning("versions-stay-deleted", _stay_deleted(self.subject, state["stored"])))
+        return Plan(
+            title, (change,), (step,), consequences=tuple(warnings), wants=SnapshotRequest(resources=(resource,))
+        )
 
     def _step(self, verdict: Mapping[str, Any], latest: int | None, version: int) -> Step:
         schema = {**self.source.body(), "references": verdict["references"]}

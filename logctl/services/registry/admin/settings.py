@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -23,6 +24,7 @@ from logctl.services.registry.admin.subjects import SUBJECT, observe_each, obser
 
 COMPATIBILITY: Final = "compatibility"
 MODE: Final = "mode"
+IMPORT_OVER_SCHEMAS: Final = "import-over-schemas"
 OTHER_CONFIG: Final = "config"
 MODES: Final = ("READWRITE", *READ_ONLY_MODES, IMPORT)
 GLOBAL: Final = Resource("registry-settings", "global")
@@ -163,7 +165,7 @@ class SetRegistrySetting(NamedTuple):
             if subject is not None and not (
                 self.is_declared or observed(snapshot, Resource(SUBJECT, subject))["latest"]
             ):
-                warnings.append(f"subject {subject} has no versions yet")
+                warnings.append(warning("subject-empty", f"subject {subject} has no versions yet", subject=subject))
             inherited = (snapshot.states.get(GLOBAL) or {}).get(self.setting)
             risk = _risk(self.setting, before or inherited, self.value or inherited)
             changes.append(Change(settings_resource(subject), {self.setting: before}, {self.setting: self.value}))
@@ -175,7 +177,8 @@ class SetRegistrySetting(NamedTuple):
         target = "the schema registry" if self.subjects is None else f"subject {join_names(self.subjects)}"
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         title = f"set the {self.setting} of {target}"
-        return Plan(title, tuple(changes), tuple(steps), tuple(notes), tuple(warnings), wants=wants)
+        plan = Plan(title, tuple(changes), tuple(steps), tuple(notes), consequences=tuple(warnings), wants=wants)
+        return plan.allowing(IMPORT_OVER_SCHEMAS) if self.force else plan
 
 
 def _risk(setting: str, before: str | None, after: str | None) -> Risk:
@@ -224,16 +227,23 @@ def set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outco
     return _done(subject, COMPATIBILITY, level)
 
 
+def import_over_schemas(registry: SchemaRegistryClient, subject: str | None) -> Consequence | None:
+    """Return the warning for the mode IMPORT if the subject, or the whole registry, has schemas."""
+    if not (registry.subjects() if subject is None else registry.versions(subject)):
+        return None
+    message = f"{_owner(subject)} has schemas already, but the mode IMPORT requires that there are none"
+    advice = f"{Command('schema import DIR')} sets that mode only while it writes a subject"
+    return warning(IMPORT_OVER_SCHEMAS, message, advice, subject=subject)
+
+
 @action("registry.mode", sets_at_once=True)
 def set_mode(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
-    subject, mode, force = arguments["subject"], arguments["value"], bool(arguments["force"])
+    subject, mode = arguments["subject"], arguments["value"]
     registry = registry_of(session)
-    if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):
-        raise OperationFailed(
-            f"{_owner(subject)} has schemas already, but the mode IMPORT requires that there are none",
-            "add --force to set the schema registry mode IMPORT anyway",
-        )
     if not dry:
+        is_allowed = arguments["force"] or IMPORT_OVER_SCHEMAS in session.allowed
+        if mode == IMPORT and not is_allowed and (harm := import_over_schemas(registry, subject)):
+            raise OperationFailed(harm.message, "add --force to set the schema registry mode IMPORT anyway")
         registry.set_mode(subject, mode, force=True)  # without force, Confluent drops soft-deleted versions
     return _done(subject, MODE, mode)
 

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 import duckdb
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -64,20 +65,25 @@ class InsertRows(NamedTuple):
         arguments: InsertArguments = {"relation": relation_document(relation), "statement": self.text}
         computed = definitions.writers_of(relation.name) if relation.kind == "TABLE" else []
         warnings = [
-            f"query {query.id} computes the rows of {label(relation)}; it does not see the rows that "
-            "INSERT INTO ... VALUES writes to the table, and may overwrite them"
+            warning(
+                "sql-rows-overwritten",
+                f"query {query.id} computes the rows of {label(relation)}; it does not see the rows that "
+                "INSERT INTO ... VALUES writes to the table, and may overwrite them",
+                query=query.id,
+            )
             for query in computed
         ]
         if relation.key_columns and not relation.is_windowed:  # a window's start is not hashed with its key
-            option = "logctl record produce --partitioner "
-            warnings += filter(None, [placement_warning(session.cluster, relation.topic, DEFAULT_PARTITIONER, option)])
+            option = "record produce --partitioner "
+            if doubt := placement_warning(session.cluster, relation.topic, DEFAULT_PARTITIONER, option):
+                warnings.append(warning("key-placement", doubt))
             session.deadline.renew()
         return PlannedStatement(
             Plan(
                 f"insert into {label(relation)}",
                 (Change(resource, relation_state(relation), {BY_STEP: True}),),
                 (Step(_insert.name, sentence, arguments, about=(resource,)),),
-                warnings=tuple(warnings),
+                consequences=tuple(warnings),
                 wants=SnapshotRequest(resources=(resource,)),
             )
         )

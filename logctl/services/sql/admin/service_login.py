@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.rules import Filter
+from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.nodes.secured_folder import new_password, write_login
@@ -86,15 +87,16 @@ class ServiceLogin(NamedTuple):
         missing, warnings = missing_rules([*_OWN_RULES, *service_rules(queries)], access)
         missing += [rule for rule in _CHANGELOG_RULES if rule not in access.rules]
         warnings += [
-            (
+            warning(
+                "sql-rights-shared",
                 f"the SQL service gets the rights of the existing query {query.id}, which reads "
                 f"{', '.join(query.input_topics)} and writes {query.sink.topic}; "
-                f"{Command(t'sql query terminate {query.id}')} revokes them"
+                f"{Command(t'sql query terminate {query.id}')} revokes them",
             )
             for query in queries
             if service_rules([query])
         ]
-        warnings += open_definitions_warnings(access.rules, is_open)
+        warnings += (warning("sql-topic-open", text) for text in open_definitions_warnings(access.rules, is_open))
         warnings += open_result_warnings(queries, access, has_service=True)
         plans = [granting(missing, access, warnings)]
         if not (has_user and has_file):  # last, so that an interrupted first start is repeated as a whole

@@ -87,13 +87,15 @@ def restart_advice(query: QueryDefinition, *, has_state: bool = True) -> str:
     start = restart_start(query, has_moved_offsets=True, has_state=has_state and needs_state(query))
     changes = "".join(f"; {sentence}" for sentence in result_changes(query, {}, query))
     replacing = (
-        f"{restart_command(query, 'earliest', named)} writes all results again, so first empty topic {query.sink.topic} with "
+        f"{restart_command(query, 'earliest', named)} "
+        f"writes all results again, so first empty topic {query.sink.topic} with "
         f"`topic trim`, and treat the queries that read it alike{changes}"
     )
     if start == "earliest":
         return f"restart the query: {replacing}; --from committed or --from latest would begin its totals at zero"
     keeping = (
-        f"{restart_command(query, start, named)} keeps the existing results and repeats no record, unless an input topic was "
+        f"{restart_command(query, start, named)} "
+        f"keeps the existing results and repeats no record, unless an input topic was "
         "created again without the query's latest offsets"
     )
     ways = (keeping, replacing) if changes or start == "state" else (replacing, keeping)

@@ -55,7 +55,7 @@ def fail_over(side: MirrorSide, *options: str) -> str:
 
 
 def restart_as_advised(side: MirrorSide, text: str) -> None:
-    [command] = set(re.findall("`logctl (sql query restart .*?)`", text))
+    [command] = set(re.findall("`(?:logctl )?(sql query restart .*?)`", text))
     side.logctl(*shlex.split(command), "-y")
 
 
@@ -104,7 +104,8 @@ def test_the_old_query_does_not_compute_what_a_failback_has_copied(pair: Cluster
     assert "waits for the failover of mirror" in health(source, 0, "sql")
     assert "must not continue where it is" in fail_over(source)
     text = await_problem(source, "would compute the same input a second time")
-    assert "--from latest" in restart_preview(source)
+    refusal = restart_preview(source, code=5)
+    assert all(words in refusal for words in ("--from latest", "--allow sql-results-doubled"))
     restart_as_advised(source, text)
     sell(source, range(8, 10))
     await_billed(source, range(10))
@@ -156,8 +157,8 @@ def test_a_lost_source_changes_the_advice_of_a_query_that_failed_earlier(pair: C
         assert "can repeat or miss results" in restart_preview(target)
 
 
-def restart_preview(side: MirrorSide) -> str:
-    done = side.logctl("sql", "query", "restart", "billed", "--from", "committed", "--dry-run")
+def restart_preview(side: MirrorSide, code: int = 0) -> str:
+    done = side.logctl("sql", "query", "restart", "billed", "--from", "committed", "--dry-run", code=code)
     return " ".join((done.out + done.err).split())
 
 

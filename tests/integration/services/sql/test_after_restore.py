@@ -70,22 +70,22 @@ def test_a_script_stops_before_it_doubles_restored_results(lost) -> None:
     lost.save()
     restored = lost.restore()
     refusal = lost.new.run("sql", stdin=f"{ORDERS};\n{LARGE};\n{TOTALS};", code=5).err
-    assert "twice" in refusal
+    assert "--allow sql-results-doubled" in refusal
     assert not lost.new.definitions().queries
     lost.follow(restored, "backup restore")
     assert lost.new.query("LARGE").id == lost.query.id
 
 
-def test_a_create_asks_only_if_it_would_double_results(operator) -> None:
+def test_a_create_is_refused_only_if_it_would_double_results(operator) -> None:
     operator.run("topic", "create", "LARGE")
     operator.produce("LARGE", order("a", 5))
     operator.apply(ORDERS, LARGE)  # has no input yet
     operator.produce("orders", order("a", 5))
     operator.sql("DROP STREAM large", "-y")
-    operator.run("query", "apply", LARGE, code=5)
+    assert "--allow sql-results-doubled" in operator.run("query", "apply", LARGE, "-y", code=5).err
     assert "twice" not in operator.apply("SET 'auto.offset.reset' = 'latest'", LARGE).err
     operator.sql("DROP STREAM large", "-y")
-    operator.sql(LARGE, "-y")
+    operator.sql(LARGE, "--allow", "sql-results-doubled")
 
 
 def test_an_insert_warns_of_results_that_no_present_query_has_written(operator) -> None:

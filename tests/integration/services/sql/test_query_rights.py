@@ -91,7 +91,8 @@ def test_the_service_has_a_right_for_as_long_as_a_query_needs_it(operator) -> No
 
 def test_an_open_topic_gets_no_first_acl_and_a_closed_topic_keeps_its_last(operator) -> None:
     grant(operator, AUTHOR, "all", "--topic", "orders")
-    operator.apply(LARGE)
+    assert "--allow sql-exposes-records" in operator.run("query", "apply", LARGE, "-y", code=5).err
+    operator.run("query", "apply", LARGE, "--allow", "sql-exposes-records")
     assert rights(operator) == {"read orders"}
     operator.run("acl", "revoke", LAST_ACL, "--principal", AUTHOR, "--topic", "orders", "-y")
     assert "allow.everyone.if.no.acl.found" in operator.run("query", "terminate", "LARGE", "-y").err
@@ -135,7 +136,7 @@ def test_the_warning_names_the_topics_that_the_service_reaches(operator) -> None
 
 def test_the_preview_has_the_commands_that_close_open_definitions_and_results(operator) -> None:
     def commands() -> list[list[str]]:
-        preview = operator.run("query", "apply", LARGE, "--dry-run").err
+        preview = operator.run("query", "apply", LARGE, "--dry-run", "--allow", "sql-exposes-records").err
         return [command.split() for command in re.findall(r"`logctl (acl grant [^`]+)`", preview)]
 
     assert commands() == []
@@ -152,7 +153,7 @@ def test_the_preview_has_the_commands_that_close_open_definitions_and_results(op
 
 def test_the_preview_says_who_can_use_the_changelog(operator) -> None:
     def command() -> list[str]:
-        preview = operator.run("query", "apply", TOTALS, "--dry-run").err
+        preview = operator.run("query", "apply", TOTALS, "--dry-run", "--allow", "sql-exposes-records").err
         return " ".join(re.findall(r"`logctl (acl grant [^`]+ prefixed[^`]*)`", preview)).split()
 
     assert command() == []

@@ -280,7 +280,7 @@ def test_the_status_names_the_paused_writer_that_holds_a_query_back(topics: SqlT
         assert f"query {table.id}, which writes the input topic" in topics.wait_for(join, state="waiting").problem
         status = topics.wait_for(table, state="waiting")
         assert status.problem.endswith("is paused")
-        assert f"logctl sql query resume {copy.id}" in status.advice
+        assert f"`sql query resume {copy.id}" in status.advice
         topics.logctl("query", "resume", copy.id)
         topics.wait_for(join, state="running", written=1)
     assert case.results() == [7]

@@ -183,7 +183,7 @@ def test_a_lost_changelog_stops_a_takeover_and_is_written_again_from_the_local_s
     problem = case.problem("other")
     assert (problem.is_final, topic in problem.text) == (damage != "deleted", True)
     assert "state folder" in problem.advice
-    assert f"logctl sql query restart {case.query.id}" in problem.advice
+    assert f"`sql query restart {case.query.id}" in problem.advice
     case.is_state_saved = False if damage == "forged" else None  # only the failed takeover has seen that damage
     case.send(case.s, "a")
     case.run_until(3)
@@ -201,7 +201,7 @@ def test_a_running_query_notices_wrong_settings_and_lost_records(case_of, monkey
         case.read(run, 1)
         case.topics.logctl("topic", "alter", topic, "--config", "retention.ms=86400000")
         wait_until(lambda: run.advance() or run.changelog_status()["changelog_problem"], "a warning", PATIENCE_S)
-        assert f"logctl topic alter {topic} --config retention.ms=-1" in run.changelog_status()["changelog_advice"]
+        assert f"`topic alter {topic} --config retention.ms=-1" in run.changelog_status()["changelog_advice"]
         case.topics.admin.delete_before(topic, 0, 1)
         with pytest.raises(LogctlError, match=topic):
             run.advance()
@@ -242,11 +242,11 @@ def test_the_topics_of_the_service_take_its_records_whatever_its_clock_says(case
         status = status._replace(state="paused")
         with pytest.raises(LogctlError) as caught:
             StatusTable(cluster, Deadline(PATIENCE_S)).report([status])
-        assert f"logctl topic alter {STATUS_TOPIC}" in caught.value.hint
+        assert f"`topic alter {STATUS_TOPIC}" in caught.value.hint
         wait_until(is_reported, "the changed setting", PATIENCE_S)
     case.send(case.s, "a")
     problem = case.problem()
-    assert f"logctl topic alter {topic} --config message.timestamp.type=LogAppendTime" in problem.advice
+    assert f"`topic alter {topic} --config message.timestamp.type=LogAppendTime" in problem.advice
     assert "restart" not in problem.advice
 
 
@@ -391,7 +391,7 @@ def test_a_result_that_is_too_large_waits_for_a_higher_limit(case_of) -> None:
     case.send(case.s, "a=1", "b=" + "x" * 1000, "c=3")
     problem = case.problem()
     assert not problem.is_final
-    assert f"logctl topic alter {case.sink} --config max.message.bytes" in problem.advice
+    assert f"`topic alter {case.sink} --config max.message.bytes" in problem.advice
     assert case.results() == []
     case.topics.logctl("topic", "alter", case.sink, "--config", "max.message.bytes=5000")
     case.run_until(3)
@@ -416,7 +416,7 @@ def test_a_refused_timestamp_names_the_setting_and_the_way_on(case_of) -> None:
     problem = case.problem()
     assert "message.timestamp.before.max.ms" in problem.text
     assert "line 1" not in problem.text
-    assert f"logctl sql query restart {case.query.id} --from latest" in problem.advice
+    assert f"`sql query restart {case.query.id} --from latest" in problem.advice
 
 
 def send_with_a_future_time(case: QueryCase, topic: str) -> None:

@@ -172,7 +172,7 @@ def test_a_saved_plan_ends_no_query_for_a_login_that_cannot_finish(operator, tmp
     try:
         operator.run("query", "apply", "--plan", str(plan), "-y", code=8)
     finally:
-        operator.run(*grant, "all")
+        operator.run("acl", "grant", "--principal", "User:*", "--topic", topic, "-y", "--operation", "all")
     assert operator.query("TOTALS") == before
 
 

@@ -88,7 +88,8 @@ def test_lines_pass_from_a_source_to_a_sink_and_again_after_their_offsets_change
     refused = logctl("connector", "set-offsets", "lines-out", "lines:0=2", "lines:7=1", "nosuch:0=5", "-y", code=1)
     assert "these partitions do not exist: lines:7, nosuch:0" in refused.err
     assert offsets(logctl, "lines-out") == [{"kafka_offset": 3}]
-    previewed = logctl("connector", "set-offsets", "lines-out", "lines:0=99", "--dry-run")
+    previewed = logctl("connector", "set-offsets", "lines-out", "lines:0=99", "--dry-run", code=5)
+    assert "--allow connector-offset-outside-log" in previewed.err
     assert "offset 99 is outside the log of lines:0 (offsets 0 to 3)" in previewed.err
     logctl("connector", "set-offsets", "lines-out", "lines:0=1", "-y")
     logctl("connector", "set-offsets", "lines-out", "lines:0=0", "-y")

@@ -57,6 +57,10 @@ class Site:
             self.add(topic.name, partitions=topic.partitions, configs=dict(topic.configs))
 
 
+def sentences(draft):
+    return [entry.sentence for entry in draft._warnings]
+
+
 @pytest.fixture
 def site(monkeypatch):
     site = Site()
@@ -87,7 +91,7 @@ def test_a_result_topic_gets_the_shape_of_its_source_as_far_as_the_brokers_allow
 ):
     site.add("sales", replicas=source_replicas)
     draft = site.draft(COPY.format(properties))
-    assert (draft._topics.shape("out"), commands_in(" ".join(draft._warnings))) == (shape, commands)
+    assert (draft._topics.shape("out"), commands_in(" ".join(sentences(draft)))) == (shape, commands)
 
 
 def test_a_result_follows_a_source_topic_that_the_same_script_creates(site):
@@ -138,7 +142,7 @@ def test_compaction_is_delayed_where_readers_are_to_get_every_update(site, state
 def test_only_a_replaced_table_is_advised_the_settings_that_its_topic_lacks(site):
     site.add("out", configs={"cleanup.policy": "compact", "segment.ms": "1", "segment.bytes": "1"})
     assert site.draft(TABLE)._warnings == []
-    [warning] = site.draft(replacing(TABLE.replace("SUM", "MAX")))._warnings
+    [warning] = sentences(site.draft(replacing(TABLE.replace("SUM", "MAX"))))
     assert commands_in(warning) == ["topic alter out --config min.compaction.lag.ms=3600000"]
 
 
@@ -182,7 +186,7 @@ def test_the_earlier_records_of_a_result_topic_are_remembered_and_explained(
     site.add("sales", records=input_records)
     site.add("out", records=4, configs={"cleanup.policy": policy})
     draft = site.draft(statement)
-    found = {word for word in ("twice", "stale rows", "cleanup.policy=compact") if word in " ".join(draft._warnings)}
+    found = {word for word in ("twice", "stale rows", "cleanup.policy=compact") if word in " ".join(sentences(draft))}
     assert (draft._queries[0].foreign_ends, found) == ((4, 0), effects)
 
 
@@ -190,13 +194,15 @@ def test_a_querys_own_results_do_not_count_as_foreign_when_it_is_replaced(site):
     site.apply(TABLE)
     site.topics["out"].records = 4
     draft = site.draft(replacing(TABLE.replace("SUM", "MAX")))
-    assert (draft._queries[0].foreign_ends, len(draft._replacements.warnings)) == ((), 1)
+    assert (draft._queries[0].foreign_ends, len(draft._replacements.consequences)) == ((), 1)
 
 
 def test_a_replacement_warns_if_compaction_has_removed_input(site):
     site.apply(TABLE)
     site.topics["sales"].configs = {"cleanup.policy": "compact"}
-    assert "may lose results" in site.draft(replacing(TABLE.replace("SUM", "MAX")))._replacements.warnings[-1]
+    assert (
+        "may lose results" in site.draft(replacing(TABLE.replace("SUM", "MAX")))._replacements.consequences[-1].message
+    )
 
 
 @pytest.mark.parametrize(
@@ -209,7 +215,7 @@ def test_the_first_insert_into_a_filled_topic_may_double_results(site, results, 
         COPY.format("") if has_writer else SALES.format("").replace("'sales'", "'out'").replace("sales", "copied")
     )
     draft = site.draft("INSERT INTO copied SELECT k, n + 1 AS n FROM sales", from_beginning=from_beginning)
-    assert any("twice" in warning for warning in draft._warnings) == warns
+    assert any("twice" in sentence for sentence in sentences(draft)) == warns
 
 
 @pytest.mark.parametrize(
@@ -282,4 +288,4 @@ def test_an_insert_warns_of_its_results_subject_unless_it_runs_on_flink(monkeypa
     site.apply(COPY.format(""))
     fix_results(monkeypatch, create, check_existing_subjects=["subject"])
     draft = site.draft("INSERT INTO copied SELECT k, n FROM sales WHERE n > 1", engine=engine)
-    assert ("subject" in draft._warnings) == is_checked
+    assert ("subject" in sentences(draft)) == is_checked

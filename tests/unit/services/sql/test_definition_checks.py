@@ -76,7 +76,7 @@ def test_a_result_loses_no_column_while_its_query_runs():
 
 
 @pytest.mark.parametrize(
-    ("new", "filled", "earlier", "asks"),
+    ("new", "filled", "earlier", "refuses"),
     [
         pytest.param(query("sales", "out"), "sales out", [], True, id="old input and old results"),
         pytest.param(query("sales", "out"), "sales", [], False, id="no results"),
@@ -89,7 +89,7 @@ def test_a_result_loses_no_column_while_its_query_runs():
         pytest.param(query("mid", "out"), "sales out", [query("sales", "mid")], True, id="input from the same script"),
     ],
 )
-def test_a_query_that_would_double_results_needs_a_confirmation(monkeypatch, new, filled, earlier, asks):
+def test_a_query_that_would_double_results_is_refused(monkeypatch, new, filled, earlier, refuses):
     fix_results(monkeypatch, create, read_definitions=definitions_of(), type_lookup=None, SampleChecks=None)
     fix_results(monkeypatch, create, refuse_author_without_rights=None, grant_plan=Plan(""))
     fix_results(monkeypatch, create.DraftTopics, settings_of={})
@@ -100,7 +100,7 @@ def test_a_query_that_would_double_results_needs_a_confirmation(monkeypatch, new
     draft = create._DefinitionDraft(fixed_session())
     draft._queries += earlier
     draft._check_used_topic(new, listed_topic(new.sink.topic))
-    assert draft.plan("").needs_confirmation == asks
+    assert [entry.kind for entry in draft.plan("").consequences if entry.refuses] == ["sql-results-doubled"] * refuses
 
 
 @pytest.fixture

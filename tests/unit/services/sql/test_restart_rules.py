@@ -1,6 +1,7 @@
 """Where a restarted query continues, and when it takes the state of its predecessor over."""
 
 import json
+import re
 from functools import reduce
 from types import SimpleNamespace
 
@@ -237,7 +238,7 @@ def test_a_trimmed_input_has_lost_nothing_if_a_later_query_writes_all_of_it_agai
     reader = query("billed", "TOTALS", created_ms=5)
     definitions = definitions_of(COPY._replace(**writer), reader, query("sales", "unread", created_ms=6))
     warnings = control._changed_results(None, reader, definitions)
-    assert ["are overwritten" in warning for warning in warnings] == [True] * count
+    assert ["are overwritten" in warning.message for warning in warnings] == [True] * count
 
 
 def reported(*missing, state="running"):
@@ -436,7 +437,7 @@ def test_a_changelog_whose_records_expire_is_a_problem(monkeypatch, retention, c
     fix_results(monkeypatch, changelog_topic, describe_settings=settings)
     topic = ChangelogTopic(None, TOTALS, Deadline(60))
     topic._check_settings()
-    assert (topic.problem and commands_in(topic.problem.advice)) == (commands or None)
+    assert (topic.problem and re.findall("`([^`]+)`", topic.problem.advice)) == (commands or None)
 
 
 @pytest.mark.parametrize(("run", "generation"), [(HEIR, 1), (TOTALS, 0)])

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from typing import NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
@@ -100,7 +101,7 @@ def _topic_deletion(session: Session, relation: SqlRelation, definitions: SqlDef
             "leave DELETE TOPIC out of the DROP statement",
         )
     if (topic := new_queries.find_topic(session, name)) is None:
-        return Plan("", warnings=(f"topic {name} has been deleted already",))
+        return Plan("", consequences=(warning("sql-topic-missing", f"topic {name} has been deleted already"),))
     new_queries.refuse_reserved_topic(session, name, topic)
     return DeleteTopics((name,)).plan(Snapshot(topics={name: topic}))
 
@@ -178,7 +179,10 @@ class TerminateQueries(NamedTuple):
         queries = [definitions.queries[query_id] for query_id in ids if query_id in definitions.queries]
         stops = [] if self.keeps_job else stop_plans(session, queries)
         kept = [query.id for query in queries if self.keeps_job and query.engine == "flink"]
-        warnings = [f"the Flink job of query {query_id} is not stopped, and may go on writing" for query_id in kept]
+        warnings = [
+            warning("flink-job-kept", f"the Flink job of query {query_id} is not stopped, and may go on writing")
+            for query_id in kept
+        ]
         plans = [*stops, edit_plan(DefinitionEdit(terminated_queries=tuple(ids)), definitions)]
         plans.append(revoke_plan(session.cluster, ids, definitions, session.deadline))
         return PlannedStatement(sequence_of(_title("terminate", ids), plans, notes, warnings))
@@ -212,13 +216,7 @@ class RestartQuery(NamedTuple):
         state = _kept_state(session, old, topics, mirrored) if self.start == "state" else None
         inherited = state if isinstance(state, InheritedState) else None
         replayed = state if isinstance(state, ReplayedState) else None
-        warnings = [] if state else [_consequence(old, self.start)]
-        warnings += [REPLAY_COST] if replayed else []
-        if inherited and (copied := mirrored.copied(old)) and (names := uncounted_inputs(old, copied.mirror)):
-            warnings.append(
-                f"{label(old.sink)} will not count the records of {with_noun('topic', names)} that `mirror resume` has "
-                "kept; --from earliest counts them, but not the records that have expired"
-            )
+        warnings = list(_start_consequences(old, self.start, state, mirrored))
         if self.start in ("committed", "state"):
             reread = set() if state else new_queries.table_topics(old.inputs, is_skipping=True)
             continued = {name: topic for name, topic in topics.items() if name not in reread}
@@ -228,7 +226,7 @@ class RestartQuery(NamedTuple):
             offsets, skipped = _without_replaced_results(session, old, definitions, offsets, mirrored)
             warnings += [*skipped, *_changed_results(session, old, definitions)]
         sink_partitions, unknown = kept_sink_partitions(session.cluster, old, sink_topic, session.deadline)
-        warnings += unknown
+        warnings += (warning("sql-keys-may-move", text) for text in unknown)
         new = old._replace(
             id=new_queries.new_query_id(old.sink, old.is_insert),
             start_offsets=offsets,
@@ -310,6 +308,22 @@ def _kept_state(
     return replayed
 
 
+def _start_consequences(
+    query: QueryDefinition, start: QueryStart, state: InheritedState | ReplayedState | None, mirrored: MirroredQueries
+) -> Iterator[Consequence]:
+    """Yield what the chosen start means for the query's results."""
+    if not state:
+        yield warning("sql-query-restarted", _consequence(query, start), query=query.id, start=start)
+    elif isinstance(state, ReplayedState):
+        yield warning("sql-state-incomplete", REPLAY_COST, query=query.id)
+    elif (copied := mirrored.copied(query)) and (names := uncounted_inputs(query, copied.mirror)):
+        message = (
+            f"{label(query.sink)} will not count the records of {with_noun('topic', names)} that `mirror resume` has "
+            "kept; --from earliest counts them, but not the records that have expired"
+        )
+        yield warning("sql-state-incomplete", message, query=query.id)
+
+
 def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     sink = label(query.sink)
     if start == "earliest":
@@ -335,10 +349,10 @@ def _without_replaced_results(
     definitions: SqlDefinitions,
     firsts: dict[str, tuple[int, ...]],
     mirrored: MirroredQueries,
-) -> tuple[dict[str, tuple[int, ...]], list[str]]:
+) -> tuple[dict[str, tuple[int, ...]], list[Consequence]]:
     """Return `firsts` behind the results that the mirror's source had deleted, and a warning about them.
     A mirror carries no trim, so the copy of a result that was computed again has the old and the new records."""
-    copied, offsets, warnings = mirrored.copied(query), dict(firsts), list[str]()
+    copied, offsets, warnings = mirrored.copied(query), dict(firsts), list[Consequence]()
     results = {other.sink.topic for other in definitions.queries.values()}
     if copied is None or not (names := [name for name in firsts if name in results]):
         return offsets, warnings
@@ -349,11 +363,12 @@ def _without_replaced_results(
         offsets[name] = tuple(max(first, starts.get((name, n), 0)) for n, first in enumerate(firsts[name]))
         if skipped := sum(offsets[name]) - sum(firsts[name]):
             amount = counted(skipped, "offset")
-            warnings.append(f"the query skips the first {amount} of topic {name}, which the source cluster had deleted")
+            message = f"the query skips the first {amount} of topic {name}, which the source cluster had deleted"
+            warnings.append(warning("sql-input-skipped", message))
     return offsets, warnings
 
 
-def _changed_results(session: Session, query: QueryDefinition, definitions: SqlDefinitions) -> list[str]:
+def _changed_results(session: Session, query: QueryDefinition, definitions: SqlDefinitions) -> list[Consequence]:
     """Return a warning if computing the query's results again can change them. An input that a later query computes
     again from its beginning has lost nothing by its trim."""
     histories = input_histories(session, definitions.queries.values())
@@ -367,7 +382,7 @@ def _changed_results(session: Session, query: QueryDefinition, definitions: SqlD
         changes += f"; to keep the existing results, do not empty topic {query.sink.topic}, and use --from {start}"
     elif changes:
         changes += f"; rows in topic {query.sink.topic} are overwritten with results of the remaining records alone"
-    return [changes] if changes else []
+    return [warning("sql-results-change", changes)] if changes else []
 
 
 def _has_moved_offsets(query: QueryDefinition, topic: str, mirrors: Sequence[LocalCopies], remedy: str | None) -> bool:
@@ -406,7 +421,7 @@ def _after_commits(
     topics: dict[str, Topic],
     firsts: dict[str, tuple[int, ...]],
     mirrored: MirroredQueries,
-) -> tuple[dict[str, tuple[int, ...]], list[str]]:
+) -> tuple[dict[str, tuple[int, ...]], list[Consequence]]:
     """Return `firsts` with the offsets behind the last committed step in `topics`, and warnings if results will be
     missing or doubled."""
     committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
@@ -415,29 +430,34 @@ def _after_commits(
     if copied and copied.mirror.phase.is_source_lost:
         remedy = copied.advice
         describe = Command(t"sql query describe {query.id}")
-        warnings.append(
+        message = (
             f"the restart can repeat or miss results in {label(query.sink)}, because the mirror's source was lost; "
             f"{describe} gives the commands that compute all results again"
         )
+        warnings.append(warning("sql-results-may-repeat", message))
     elif not copied and (mirror := competing_mirror(query, committed, mirrored.mirrors)) and not mirror.is_unfinished:
-        warnings.append(f"{doubling_problem(query, mirror)}; instead, {skipping_advice(query)}")
+        advice = f"instead, {skipping_advice(query)}"
+        warnings.append(warning("sql-results-doubled", doubling_problem(query, mirror), advice, topic=query.sink.topic))
     for name in topics:
         starts = [query.start_offset(name, n) for n in range(len(firsts[name]))]
         if query.topic_ids.get(name) != ids.get(name) and not _has_moved_offsets(query, name, mirrored.mirrors, remedy):
             if not _has_fitting_offsets(session, topics[name], committed):
-                warnings.append(
+                message = (
                     f"topic {name} was deleted and created again, so the SQL query reads it from its beginning; if the "
                     f"topic was restored from a backup or copied by a mirror, {label(query.sink)} gets the earlier "
                     "results a second time"
                 )
+                warnings.append(warning("sql-results-may-repeat", message))
                 continue
-            warnings.append(
+            message = (
                 f"topic {name} was created again, and the SQL query continues at the offsets that were restored or set "
                 f"since; if these are older than the results, {label(query.sink)} gets some results a second time"
             )
+            warnings.append(warning("sql-results-may-repeat", message))
             starts = list(firsts[name])
         wanted = [committed.get((name, n), start) for n, start in enumerate(starts)]
         offsets[name] = tuple(map(max, wanted, firsts[name], strict=False))
         if gone := sum(offsets[name]) - sum(wanted):
-            warnings.append(f"the SQL query skips {counted(gone, 'unread offset')} that topic {name} no longer has")
+            message = f"the SQL query skips {counted(gone, 'unread offset')} that topic {name} no longer has"
+            warnings.append(warning("sql-input-skipped", message))
     return offsets, warnings

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple, cast
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
@@ -127,7 +128,7 @@ class _DefinitionDraft:
         self._definitions = read_definitions(session.cluster, session.deadline)
         self._replacements = Replacements(session, self._definitions)
         self._latest_type = type_lookup(session)
-        self._warnings: list[str] = []
+        self._warnings: list[Consequence] = []
         self._topics = DraftTopics(session, self._warnings.append)
         self._samples = SampleChecks(session, self._topics.new)
         self._relations: list[SqlRelation] = []
@@ -135,7 +136,6 @@ class _DefinitionDraft:
         self._unsubmitted: list[QueryDefinition] = []
         self._repeated: list[tuple[QueryDefinition, bool]] = []  # and whether the statement has IF NOT EXISTS
         self._notes: list[str] = []
-        self._doubles_results = False
 
     def add(self, entry: CreateStatement) -> None:
         statement = entry.statement
@@ -153,19 +153,19 @@ class _DefinitionDraft:
         snapshot = Snapshot(cluster.cluster_id)
         plans = [
             *(topic.plan(snapshot) for topic in self._topics.new.values()),
-            grant_plan(cluster, [*self._queries, *(query for query, _ in self._repeated)], deadline),
+            grant_plan(cluster, [*self._queries, *(query for query, _ in self._repeated)], deadline, self._queries),
             *self._replacements.edit_plans(DefinitionEdit(tuple(self._relations), tuple(self._queries))),
             *(submit_plan(query) for query in (*self._unsubmitted, *self._queries) if query.engine == "flink"),
         ]
         warnings = [
             *self._warnings,
-            *self._replacements.warnings,
+            *self._replacements.consequences,
             *new_queries.service_warnings(self._session, self._queries),
         ]
         if results := [query.sink.topic for query in self._queries if query.sink.topic in self._topics.new]:
             topics = with_noun("topic", results)
-            warnings.append(f"the results in {topics} have transaction markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}")
-        plans.append(Plan("", needs_confirmation=self._doubles_results))
+            message = f"the results in {topics} have transaction markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}"
+            warnings.append(warning("sql-result-markers", message))
         return sequence_of(title, plans, self._notes, warnings)
 
     # -- statements ----------------------------------------------------------------------------------------------------
@@ -184,7 +184,10 @@ class _DefinitionDraft:
                 return
             relation = self._replacements.replace_declaration(existing, relation)
         if relation.kind == "STREAM":
-            self._warnings += merge_warnings(self._definitions, relation, [relation.topic])
+            self._warnings += (
+                warning("sql-updates-missed", text)
+                for text in merge_warnings(self._definitions, relation, [relation.topic])
+            )
         check_name(relation.topic)
         check_formats(relation)
         refuse_union_structs(relation, self._latest_type)
@@ -198,7 +201,9 @@ class _DefinitionDraft:
                 statement.properties.replicas,
                 topic_settings(relation, statement.properties.retention_ms),
             )
-        self._warnings += self._samples.relation_warnings(relation, options)
+        self._warnings += (
+            warning("sql-records-misfit", text) for text in self._samples.relation_warnings(relation, options)
+        )
         self._commit(relation)
 
     def _warn_about_newer_schema(self, existing: SqlRelation, statement: CreateRelation) -> None:
@@ -206,9 +211,11 @@ class _DefinitionDraft:
         try:
             if declared_relation(statement, registry_schemas(self._session)).columns != existing.columns:
                 advice = "to use the latest schema, write CREATE OR REPLACE"
-                self._warnings.append(f"{kept}, which differ from the latest schema in the registry; {advice}")
+                message = f"{kept}, which differ from the latest schema in the registry; {advice}"
+                self._warnings.append(warning("sql-definition-kept", message))
         except UsageError as error:
-            self._warnings.append(f"{kept}, which cannot be compared with the latest schema: {error.message}")
+            message = f"{kept}, which cannot be compared with the latest schema: {error.message}"
+            self._warnings.append(warning("sql-definition-kept", message))
 
     def _create_as(self, entry: CreateStatement, statement: CreateAsSelect) -> None:
         existing = self._existing(statement.name)
@@ -237,7 +244,9 @@ class _DefinitionDraft:
         topic = None if is_planned else self._topics.new.get(plan.sink.topic)
         if topic is not None and topic.partitions and plan.sink.kind == "TABLE" and query.engine == "logctl":
             query = query._replace(sink_partitions=topic.partitions, has_own_topic=True)
-        self._warnings += self._samples.expiry_warnings(plan, entry.options)
+        self._warnings += (
+            warning("sql-results-expire", text) for text in self._samples.expiry_warnings(plan, entry.options)
+        )
         self._commit(query.sink, query)
 
     def _insert_into(self, entry: CreateStatement, statement: InsertSelect) -> None:
@@ -249,21 +258,25 @@ class _DefinitionDraft:
         if plan.sink.topic not in self._topics.new:
             topic = new_queries.existing_topic(self._session, plan.sink.topic)
             new_queries.refuse_reserved_topic(self._session, topic.name, topic)
-        self._warnings += self._samples.expiry_warnings(plan, entry.options)
+        self._warnings += (
+            warning("sql-results-expire", text) for text in self._samples.expiry_warnings(plan, entry.options)
+        )
         query = self._new_query(entry, plan)
         is_first_writer = not self._definitions.writers_of(statement.name)
         if is_first_writer and self._has_records(plan.sink.topic) and self._reads_old_records(query):
-            self._warnings.append(
+            message = (
                 f"topic {plan.sink.topic} already holds records; if an earlier query has computed them from the same "
                 f"input, the results will be there twice; {_RESTORE_ADVICE}"
             )
+            self._warnings.append(warning("sql-topic-used", message))
         if query.engine == "logctl":  # on Flink, the result's existing subject would always give a warning
             self._check_subjects(query)
         self._commit(None, query)
 
     def _check_subjects(self, query: QueryDefinition) -> None:
         is_new = query.sink.topic in self._topics.new
-        self._warnings += check_existing_subjects(self._session, query, self._latest_type, has_new_topic=is_new)
+        doubts = check_existing_subjects(self._session, query, self._latest_type, has_new_topic=is_new)
+        self._warnings += (warning("sql-schema-doubtful", text) for text in doubts)
 
     def _existing(self, name: str) -> SqlRelation | None:
         refuse_unreadable(self._definitions, RELATION_PREFIX + name)
@@ -280,15 +293,17 @@ class _DefinitionDraft:
             )
         self._notes.append(f"{label(existing)} already exists")
         if not is_same:
-            self._warnings.append(f"the statement is skipped: {label(existing)} exists with a different definition")
+            message = f"the statement is skipped: {label(existing)} exists with a different definition"
+            self._warnings.append(warning("sql-definition-kept", message))
         elif (shape := self._topics.shape(existing.topic)) is None:
-            self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
+            message = f"the topic {existing.topic} of {label(existing)} does not exist"
+            self._warnings.append(warning("sql-topic-missing", message))
         elif statement.or_replace:
             self._topics.use_topic(existing, statement.properties)
         elif difference := shape_difference(
             existing.topic, shape, statement.properties
         ) or self._topics.other_retention(existing, statement.properties):
-            self._warnings.append(difference)
+            self._warnings.append(warning("sql-definition-kept", difference))
 
     def _commit(self, relation: SqlRelation | None, query: QueryDefinition | None = None) -> None:
         edit = DefinitionEdit(() if relation is None else (relation,), () if query is None else (query,))
@@ -305,7 +320,7 @@ class _DefinitionDraft:
         if entry.options.engine == "flink":
             from logctl.services.sql.admin.flink.jobs import check_plan
 
-            self._warnings += check_plan(plan, entry.options)
+            self._warnings += (warning("sql-flink-differs", text) for text in check_plan(plan, entry.options))
         else:
             check_step_limits(plan)
         check_writable(plan.sink)
@@ -375,24 +390,28 @@ class _DefinitionDraft:
                     is_tolerant or not is_flink,
                 )
             elif is_flink and state == "unknown":
-                self._warnings.append(f"query {query.id} exists, but whether it is running is unknown: {problem}")
+                message = f"query {query.id} exists, but whether it is running is unknown: {problem}"
+                self._warnings.append(warning("sql-query-idle", message))
 
     def _object(self, problem: str, advice: str, is_warning: bool) -> None:
         if not is_warning:
             raise OperationFailed(problem, advice)
-        self._warnings.append(f"{problem}; {advice}")
+        self._warnings.append(warning("sql-definition-kept", f"{problem}; {advice}"))
 
     def _new_query(self, entry: CreateStatement, plan: QueryPlan) -> QueryDefinition:
         session, from_end = self._session, entry.options.from_beginning is False
         names = dict.fromkeys(relation.topic for relation in plan.inputs)
         topics = {name: new_queries.existing_topic(session, name) for name in names if name not in self._topics.new}
         if from_end and plan.source.kind == "TABLE":
-            self._warnings.append(
+            message = (
                 f"{label(plan.source)} is read from its beginning: auto.offset.reset 'latest' applies only to streams"
             )
-        self._warnings += precision_warnings(plan, self._latest_type)
+            self._warnings.append(warning("sql-option-unused", message))
+        self._warnings += (warning("sql-precision-lost", text) for text in precision_warnings(plan, self._latest_type))
         if plan.source.kind == "STREAM":
-            self._warnings += merge_warnings(self._definitions, plan.sink, names)
+            self._warnings += (
+                warning("sql-updates-missed", text) for text in merge_warnings(self._definitions, plan.sink, names)
+            )
         kept = {name: topic for name, topic in topics.items() if name not in self._replacements.emptied_topics}
         query = QueryDefinition(
             new_queries.new_query_id(plan.sink, isinstance(entry.statement, InsertSelect)),
@@ -410,11 +429,12 @@ class _DefinitionDraft:
             observe_jobs(session, ())  # raises before any change if no gateway answers
         elif origin := self._event_time_origin(plan):
             query = query._replace(joins_event_times=True)
-            self._warnings.append(
+            message = (
                 f"timing decides which row of a table the records of {label(plan.source)} meet, because their "
                 f"timestamps come from the TIMESTAMP column of {label(origin)}; for a result that does not depend on "
                 "timing, write ASOF JOIN, or join the declared stream directly"
             )
+            self._warnings.append(warning("sql-join-timing", message))
         return query
 
     def _event_time_origin(self, plan: QueryPlan) -> SqlRelation | None:
@@ -448,23 +468,26 @@ class _DefinitionDraft:
         sink, held = query.sink, new_queries.record_ranges(self._session, topic)
         if has_records := any(end > first for first, end in held):
             sentence = f"topic {topic.name} already holds records, which will become part of {label(sink)}"
-            is_doubled = sink.kind == "STREAM" and self._reads_old_records(query)
-            if is_doubled or sink.kind == "TABLE":
-                effect = "will be there twice" if is_doubled else "stay as stale rows unless their key recurs"
-                sentence += (
-                    f", so the results of an earlier query {effect}; change a query with CREATE OR REPLACE instead of "
-                    f"DROP, or start afresh after DROP {sink.kind} ... DELETE TOPIC; {_RESTORE_ADVICE}"
-                )
-            self._warnings.append(sentence)
-            self._doubles_results |= is_doubled
-        if sink.window_retention_ms is not None:
-            self._warnings.append(
-                f"topic {topic.name} keeps its own settings, so RETENTION limits only what pull queries return"
+            advice = (
+                f"change a query with CREATE OR REPLACE instead of DROP, or start afresh after DROP {sink.kind} ... "
+                f"DELETE TOPIC; {_RESTORE_ADVICE}"
             )
+            if sink.kind == "TABLE":
+                sentence += ", so the results of an earlier query stay as stale rows unless their key recurs"
+                self._warnings.append(warning("sql-topic-used", sentence, advice, topic=topic.name))
+            elif self._reads_old_records(query):
+                sentence += ", so the results of an earlier query will be there twice"
+                self._warnings.append(warning("sql-results-doubled", sentence, advice, topic=topic.name))
+            else:
+                self._warnings.append(warning("sql-topic-used", sentence, topic=topic.name))
+        if sink.window_retention_ms is not None:
+            message = f"topic {topic.name} keeps its own settings, so RETENTION limits only what pull queries return"
+            self._warnings.append(warning("sql-option-unused", message))
         elif sink.kind == "TABLE" and self._topics.settings_of(topic.name).get("cleanup.policy") != "compact":
-            self._warnings.append(
+            message = (
                 f"topic {topic.name} does not set cleanup.policy=compact, so retention may delete rows of {label(sink)}"
             )
+            self._warnings.append(warning("sql-rows-expire", message))
         return tuple(end for _, end in held) if has_records else ()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
@@ -34,7 +35,7 @@ from logctl.services.sql.model.ksql.statements import WithProperties
 class DraftTopics:
     """The cluster's topics as they will be after the statements so far."""
 
-    def __init__(self, session: Session, warn: Callable[[str], None]) -> None:
+    def __init__(self, session: Session, warn: Callable[[Consequence], None]) -> None:
         self._session = session
         self._warn = warn
         self.new: dict[str, CreateTopic] = {}
@@ -50,21 +51,23 @@ class DraftTopics:
             properties = _with_flink_partitions(plan, properties)
         if self.use_topic(plan.sink, properties):
             if is_replaced and (lacking := self._lacking_settings(query, plan, self.settings_of(name))):
-                self._warn(
+                message = (
                     f"compaction may remove updates of {label(plan.sink)} before they are read; "
                     f"to keep them for an hour, first run {alter_command(name, lacking)}"
                 )
+                self._warn(warning("sql-updates-missed", message))
             return
         partitions, replicas = self.shape(source) or (None, None)
         settings = result_settings(plan.sink, properties.retention_ms, self.settings_of(source))
         settings |= self._lacking_settings(query, plan, settings)
         brokers = len(self._session.cluster.brokers)
         if properties.replicas is None and replicas is not None and replicas > brokers:
-            self._warn(
+            message = (
                 f"topic {name} gets only {counted(brokers, 'replica')} instead of the {replicas} of its source topic "
                 f"{source}, because too few brokers are running. When the brokers are back, run "
                 f"{Command(t'reassign execute --replication-factor {name}={replicas}')}"
             )
+            self._warn(warning("sql-fewer-replicas", message))
             replicas = brokers
         self.new[name] = CreateTopic(
             name, properties.partitions or partitions, properties.replicas or replicas, settings

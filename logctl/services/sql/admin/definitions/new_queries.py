@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, Literal
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.service_topics import service_topics
@@ -105,7 +106,7 @@ def topic_ids(topics: Mapping[str, Topic]) -> dict[str, str]:
     return {name: topic.id_text for name, topic in topics.items() if any(topic.topic_id)}
 
 
-def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> list[str]:
+def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> list[Consequence]:
     """A warning if one of the queries needs the SQL service, and no instance that can run it is seen."""
     if all(query.engine != "logctl" for query in queries):
         return []
@@ -116,5 +117,7 @@ def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> 
         if any(not status.is_stale(now_ms()) for status in read_statuses(session.cluster, session.deadline).values()):
             return []
     if failure is not None:
-        return [f"cannot check whether the SQL service, which the query needs, is running: {failure.message}"]
-    return [f"no SQL service runs for this cluster, so the query gives no results yet: {start_service_advice()}"]
+        message = f"cannot check whether the SQL service, which the query needs, is running: {failure.message}"
+        return [warning("sql-service-absent", message)]
+    message = f"no SQL service runs for this cluster, so the query gives no results yet: {start_service_advice()}"
+    return [warning("sql-service-absent", message)]

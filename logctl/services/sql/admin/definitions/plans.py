@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -82,13 +83,15 @@ def query_state(query: QueryDefinition) -> dict[str, Any]:
     return {"statement": " ".join(query.statement.split()), "engine": query.engine}
 
 
-def sequence_of(title: str, plans: Sequence[Plan], notes: Iterable[str] = (), warnings: Iterable[str] = ()) -> Plan:
+def sequence_of(
+    title: str, plans: Sequence[Plan], notes: Iterable[str] = (), consequences: Iterable[Consequence] = ()
+) -> Plan:
     """One plan after the other. Each step depends on the steps before it."""
     steps: list[Step] = []
     whole = merge_plans(title, plans)
     for step in whole.steps:
         steps.append(step._replace(about=tuple(dict.fromkeys((*step.about, *(steps[-1].about if steps else ()))))))
-    return whole._replace(steps=tuple(steps), notes=tuple(notes), warnings=(*whole.warnings, *warnings))
+    return whole._replace(steps=tuple(steps), notes=tuple(notes)).with_consequences(consequences)
 
 
 def edit_plan(edit: DefinitionEdit, definitions: SqlDefinitions) -> Plan:

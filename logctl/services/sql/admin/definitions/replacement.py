@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
 
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
@@ -42,7 +43,7 @@ class Replacements:
 
     def __init__(self, session: Session, draft: SqlDefinitions) -> None:
         self.emptied_topics: set[str] = set()
-        self.warnings: list[str] = []
+        self.consequences: list[Consequence] = []
         self._session = session
         self._draft = draft
         self._stored = deepcopy(draft)
@@ -76,7 +77,8 @@ class Replacements:
             del self._draft.queries[query.id]
             new = new._replace(is_paused=query.is_paused and new.engine == "logctl")
             if new.is_paused:
-                self.warnings.append(f"the query of {label(old)} stays paused until {Command('sql query resume')}")
+                message = f"the query of {label(old)} stays paused until {Command('sql query resume')}"
+                self.consequences.append(warning("sql-query-idle", message))
             if (
                 topic
                 and self.emptied_topics.isdisjoint(new.input_topics)
@@ -93,13 +95,15 @@ class Replacements:
         self._deletions.append(deletion_plan(self._session, topic, old_id, new.id))
         users = {user.id for user in self._draft.queries.values() if old.topic in (*user.input_topics, user.sink.topic)}
         self._users.append((old, users))
-        self.warnings.append(
+        message = (
             f"{label(old)} is emptied and computed again: consumers of topic {old.topic} get the results a second time"
             + (", and no tombstones for the rows that are gone" if old.kind == "TABLE" else "")
             + "; rows from INSERT and from other producers are lost"
         )
+        self.consequences.append(warning("sql-results-replaced", message))
         if changes := "; ".join(_changes(query, new, input_settings)):
-            self.warnings.append(f"{changes}; to keep the existing results, give the new query another name and topic")
+            message = f"{changes}; to keep the existing results, give the new query another name and topic"
+            self.consequences.append(warning("sql-results-change", message))
         self.emptied_topics.add(old.topic)
         is_placed = old.kind == "TABLE" and new.engine == "logctl"
         return new._replace(sink_partitions=len(topic.partitions), has_own_topic=True) if is_placed else new
@@ -108,7 +112,8 @@ class Replacements:
         """Raise OperationFailed if the registry would refuse the new results."""
         for before, part in zip(record_parts(old), record_parts(new.sink), strict=True):
             if part.format in SCHEMA_FORMATS and part.columns and part != before:
-                self.warnings += check_subject(self._session, new, part, level_remedy(part.subject))
+                doubts = check_subject(self._session, new, part, level_remedy(part.subject))
+                self.consequences += (warning("sql-schema-doubtful", text) for text in doubts)
 
     def _check_other_writers(self, old: SqlRelation, topic: Topic, query_id: str) -> None:
         """Raise OperationFailed if the topic is known to have records that the query has not written."""
@@ -121,10 +126,11 @@ class Replacements:
         query = self._stored.queries.get(query_id)
         ends = query.foreign_ends if query else self._stored.retired_foreign_ends.get(query_id)
         if ends is None and not (query and query.has_own_topic):
-            self.warnings.append(
+            message = (
                 f"query {query_id} is of an earlier release, so it is unknown whether topic {topic.name} had records "
                 "before that query; such records are deleted too, and are not computed again"
             )
+            self.consequences.append(warning("sql-results-replaced", message))
         elif ends:
             held = new_queries.record_ranges(self._session, topic)
             if any(first < min(end, foreign_end) for (first, end), foreign_end in zip(held, ends, strict=False)):

@@ -87,10 +87,11 @@ def _runnable(session: Session, queries: Sequence[QueryDefinition]) -> list[Quer
     return [query for query in queries if all(ids.get(name) == known for name, known in query.topic_ids.items())]
 
 
-def _warning(kind: str, queries: Sequence[QueryDefinition], effect: str, advice: str) -> Consequence:
+def _about(queries: Sequence[QueryDefinition], effect: Consequence) -> Consequence:
+    """Return the consequence with the ids of these queries, before its message and as a field."""
     ids = [query.id for query in queries]
     subject = f"SQL {'query' if len(ids) == 1 else 'queries'} {join_names(ids, _NAMED_QUERIES)}"
-    return warning(kind, f"{subject}: {effect}", advice, queries=ids)
+    return effect._replace(message=f"{subject}: {effect.message}", fields={"queries": ids})
 
 
 def _of_left(queries: Sequence[QueryDefinition], definition: MirrorDefinition) -> Iterator[Consequence]:
@@ -104,7 +105,7 @@ def _of_left(queries: Sequence[QueryDefinition], definition: MirrorDefinition) -
         "the definitions stay on the source cluster; a query that is defined anew on the target reads the copied "
         "input from its beginning, and repeats the results that were copied"
     )
-    yield _warning("sql-queries-left", queries, effect, advice)
+    yield _about(queries, warning("sql-queries-left", effect, advice))
 
 
 def _of_carried(
@@ -120,14 +121,14 @@ def _of_carried(
     if missing := sorted({topic for query in queries for _, topic in query.topic_rights if topic not in copied}):
         lacking = [query for query in queries if any(topic in missing for _, topic in query.topic_rights)]
         effect = f"the mirror does not copy {join_names(missing, 10)}, which the queries read or write"
-        yield _warning("sql-topics-left-out", lacking, effect, "first run the mirror with these topics too")
+        yield _about(lacking, warning("sql-topics-left-out", effect, "first run the mirror with these topics too"))
 
     def has_offsets(query: QueryDefinition) -> bool:
         return is_followed(definition, query.group_id)
 
     if source is None:
         advice = advice_after_loss(session, queries, all_queries, has_offsets)
-        yield _warning("sql-inconsistent-results", queries, INEXACT_AFTER_LOSS, advice)
+        yield _about(queries, warning("sql-inconsistent-results", INEXACT_AFTER_LOSS, advice))
         return
     inputs = {topic for query in queries for topic in query.input_topics}
     own = [
@@ -147,19 +148,19 @@ def _of_carried(
     if "state" in starts.values():
         effect += "; --from state reads the query's state from the source cluster, which must still be running"
     advice = f"after the failover and before the producers start, run on the target: {', '.join(commands)}"
-    yield _warning("sql-restart-needed", queries, effect, advice)
+    yield _about(queries, warning("sql-restart-needed", effect, advice))
     stateless = [query for query in queries if needs_state(query) and starts[query.id] != "state"]
     if joins := [query for query in stateless if query.sink.kind == "STREAM"]:
         effect = "the restarted join of streams does not pair a record from before the failover with a later record"
-        yield _warning("sql-join-state-left", joins, effect, "")
+        yield _about(joins, warning("sql-join-state-left", effect))
     if tables := [query for query in stateless if query.sink.kind == "TABLE"]:
         effect = "the restart computes each table again, so its readers get the rows again"
         if uncounted:
             effect += ", and the rows count the records that `mirror resume` has kept, which --from state leaves out"
         histories = input_histories(session, tables, source)  # offsets in a new copy start at 0
         changes = [sentence for query in tables for sentence in result_changes(query, histories, query)]
-        yield _warning(
-            "sql-tables-recomputed", tables, "; ".join((effect, *changes)), _saving_advice() if changes else ""
+        yield _about(
+            tables, warning("sql-tables-recomputed", "; ".join((effect, *changes)), _saving_advice() if changes else "")
         )
 
 
@@ -187,7 +188,7 @@ def _of_target(
             advice = (
                 f"after the failover, pause the query on the target unless it has failed, and {skipping_advice(query)}"
             )
-            yield _warning("sql-results-copied", [query], effect, advice)
+            yield _about([query], warning("sql-results-copied", effect, advice))
 
 
 ADDED_CONSEQUENCES: Final = AddedConsequences(failover_consequences)

@@ -20,6 +20,7 @@ from logctl.admin.acls.acls import RulesArguments, revocation_effects
 from logctl.admin.acls.explanations import AccessCase, explain
 from logctl.admin.acls.rules import ANYWHERE, Filter, Rule, lacks_operation, rule_from
 from logctl.admin.changes.action import action
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
@@ -100,22 +101,31 @@ def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefi
 # -- granting ----------------------------------------------------------------------------------------------------------
 
 
-def grant_plan(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> Plan:
+def grant_plan(
+    cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline, new: Collection[QueryDefinition] = ()
+) -> Plan:
     """Grants the service what it lacks for these queries. For an author who may not grant, the plan only warns. It also
-    warns of result topics that are more open than their inputs."""
+    warns of result topics that are more open than their inputs. `new`: the queries that have written nothing yet."""
     plan = _service_grant(cluster, queries, deadline)
     with suppress(AccessDenied, OperationFailed):  # the ACLs are hidden from this login, or the cluster has none
         if queries and (rules := acls.list_rules(cluster, Filter(), deadline)):
             access = ClusterAccess(rules, read_settings(cluster, deadline))
             has_service = _knows_service(cluster, rules, deadline)
-            warnings = open_result_warnings(queries, access, has_service=has_service)
+            warnings = open_result_warnings(queries, access, has_service=has_service, new=new)
             warnings += _changelog_warnings(queries, access, has_service=has_service)
-            return plan._replace(warnings=(*plan.warnings, *warnings))
+            return plan.with_consequences(warnings)
     return plan
 
 
-def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool) -> list[str]:
-    """A warning for each query that copies records which not everyone may read to a topic without any ACL."""
+def open_result_warnings(
+    queries: Iterable[QueryDefinition],
+    access: ClusterAccess,
+    *,
+    has_service: bool,
+    new: Collection[QueryDefinition] = (),
+) -> list[Consequence]:
+    """Return a warning for each query that copies records which not everyone may read to a topic without any ACL.
+    It is a harm if the query is `new`, and the brokers show that such a topic is open."""
     if access.settings.allow_without_acl is False:
         return []
     warnings, exposing = [], set[str]()
@@ -128,15 +138,21 @@ def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAcce
         is_service = has_service and query.engine == "logctl"
         write = write if is_service else write._replace(principal="User:NAME")
         command = _commands([write, write._replace(operation="read")])  # other queries may read the result
-        warnings.append(
+        message = (
             f"the result topic {query.sink.topic} has no ACL: {open_condition(access.settings.allow_without_acl)}, "
-            f"everyone can read there what the query takes from topic {join_names(closed)}; to close the result "
-            f"topic, run {command}{'' if is_service else ' for the login that runs the query'}"
+            f"everyone can read there what the query takes from topic {join_names(closed)}"
         )
+        advice = f"to close the result topic, run {command}{'' if is_service else ' for the login that runs the query'}"
+        if access.settings.allow_without_acl and query in new:
+            warnings.append(warning("sql-exposes-records", message, advice, topic=query.sink.topic, inputs=closed))
+        else:
+            warnings.append(warning("sql-topic-open", message, advice, topic=query.sink.topic, inputs=closed))
     return warnings
 
 
-def _changelog_warnings(queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool) -> list[str]:
+def _changelog_warnings(
+    queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool
+) -> list[Consequence]:
     """A warning if a query may have state, and its changelog is open to everyone or closed to the service."""
     command = str(changelog_grant(SERVICE_PRINCIPAL if has_service else "User:NAME"))
     command += "" if has_service else " for the login of the SQL service"
@@ -146,16 +162,18 @@ def _changelog_warnings(queries: Iterable[QueryDefinition], access: ClusterAcces
         needed = [service_rule(operation, "topic", query.changelog_topic) for operation in CHANGELOG_OPERATIONS]
         if not access.rules_on(needed[0]) and access.settings.allow_without_acl is not False:
             if closed := [topic for topic in query.input_topics if _is_closed(topic, access)]:
-                return [
+                message = (
                     f"the topics {CHANGELOG_PREFIX}* have no ACL: {open_condition(access.settings.allow_without_acl)}, "
                     f"everyone can read there what the query keeps of topic {join_names(closed)}; "
                     f"to close them, run {command}"
-                ]
+                )
+                return [warning("sql-topic-open", message)]
         elif has_service and missing_rules(needed, access) != ([], []):
-            return [
+            message = (
                 f"the SQL service lacks rights on the topics {CHANGELOG_PREFIX}*, so the query's state may not survive "
                 f"a takeover; an administrator runs {command}"
-            ]
+            )
+            return [warning("sql-rights-missing", message)]
     return []
 
 
@@ -172,17 +190,17 @@ def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadl
     try:
         access = _managed_access(cluster, deadline)
     except AccessDenied:
-        warning = (
+        message = (
             f"this login cannot check or grant the rights of the SQL service, which needs {_text(needed)}; without "
             f"them the query waits, and {Command('sql query describe')} shows the command for an administrator"
         )
-        return Plan("", warnings=(warning,))
+        return Plan("", consequences=(warning("sql-rights-missing", message),))
     if access is None:
         return _NOTHING
     missing, warnings = missing_rules(needed, access)
     if missing and not _may_alter_acls(cluster, deadline):
-        warning = f"the query waits until an administrator grants the SQL service its rights: {_commands(missing)}"
-        return Plan("", warnings=(*warnings, warning))
+        message = f"the query waits until an administrator grants the SQL service its rights: {_commands(missing)}"
+        return Plan("", consequences=(*warnings, warning("sql-rights-missing", message)))
     plan = granting(missing, access, warnings)
     arguments: RevokeUnusedArguments = {
         "rules": [rule._asdict() for rule in missing],
@@ -192,7 +210,7 @@ def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadl
     return plan._replace(steps=tuple(step._replace(undo=undo) for step in plan.steps))
 
 
-def missing_rules(needed: Iterable[Rule], access: ClusterAccess) -> tuple[list[Rule], list[str]]:
+def missing_rules(needed: Iterable[Rule], access: ClusterAccess) -> tuple[list[Rule], list[Consequence]]:
     """The rules that are to be granted, and a warning for each right that a grant cannot safely give."""
     missing, warnings = [], []
     for rule in needed:
@@ -201,31 +219,32 @@ def missing_rules(needed: Iterable[Rule], access: ClusterAccess) -> tuple[list[R
         if answer.allowed:
             continue
         if denials := [f"'{other}'" for other in answer.rules if other.permission == "deny"]:
-            warnings.append(f"the SQL service needs {_text([rule])}, which the ACL {join_names(denials)} denies")
+            message = f"the SQL service needs {_text([rule])}, which the ACL {join_names(denials)} denies"
+            warnings.append(warning("sql-rights-missing", message))
         if access.settings.allow_without_acl is None and not access.rules_on(rule):
-            warnings.append(
+            message = (
                 f"the SQL service is not granted {_text([rule])}: the brokers do not show {ALLOW_WITHOUT_ACL}, and if "
                 f"it is true, a first ACL locks all others out; if it is false, run {_commands([rule])}"
             )
+            warnings.append(warning("sql-rights-missing", message))
         elif rule not in access.rules:
             missing.append(rule)
     return missing, warnings
 
 
-def granting(rules: Sequence[Rule], access: ClusterAccess, warnings: Sequence[str]) -> Plan:
+def granting(rules: Sequence[Rule], access: ClusterAccess, warnings: Sequence[Consequence]) -> Plan:
     """The plan that adds these missing rules of the service."""
     if not rules:
-        return Plan("", warnings=tuple(warnings))
+        return Plan("", consequences=tuple(warnings))
     step = acls.granting(rules)
     step = step._replace(sentence=f"grant the SQL service ({SERVICE_PRINCIPAL}) {_text(rules)}")
     if writers := definition_writers(access.rules):
-        warnings = [
-            *warnings,
-            f"{join_names(writers)} may write definitions, and so can use the SQL service's new rights",
-        ]
-    warnings = [*warnings, *open_definitions_warnings([*access.rules, *rules], access.settings.allow_without_acl)]
+        message = f"{join_names(writers)} may write definitions, and so can use the SQL service's new rights"
+        warnings = [*warnings, warning("sql-rights-shared", message)]
+    open_topics = open_definitions_warnings([*access.rules, *rules], access.settings.allow_without_acl)
+    warnings = [*warnings, *(warning("sql-topic-open", text) for text in open_topics)]
     changes = tuple(Change(resource, None, {"permission": "allow"}) for resource in step.about)
-    return Plan("", changes, (step,), warnings=tuple(warnings), wants=SnapshotRequest(resources=step.about))
+    return Plan("", changes, (step,), consequences=tuple(warnings), wants=SnapshotRequest(resources=step.about))
 
 
 def _managed_access(cluster: Cluster, deadline: Deadline) -> ClusterAccess | None:
@@ -263,24 +282,26 @@ def revoke_plan(cluster: Cluster, ended: Collection[str], definitions: SqlDefini
     used = service_rules(definitions.queries[query_id] for query_id in ended if query_id in definitions.queries)
     if not (unused := [rule for rule in used if not _users_of(rule, definitions, ended)]):
         return _NOTHING
-    warning = f"this login cannot revoke rights of the SQL service: an ACL for {_text(unused)} stays"
+    staying = warning(
+        "sql-rights-stay", f"this login cannot revoke rights of the SQL service: an ACL for {_text(unused)} stays"
+    )
     try:
         access = _managed_access(cluster, deadline)
     except AccessDenied:
-        return Plan("", warnings=(warning,))
+        return Plan("", consequences=(staying,))
     if access is None or not (unused := [rule for rule in unused if rule in access.rules]):
         return _NOTHING
     if not _may_alter_acls(cluster, deadline):
-        return Plan("", warnings=(warning,))
+        return Plan("", consequences=(staying,))
     kept = {rule: reason for rule in unused if (reason := _opens_topic(rule, unused, access))}
-    warnings = tuple(f"the ACL '{rule}' is kept: {reason}" for rule, reason in kept.items())
+    warnings = tuple(warning("sql-rights-stay", f"the ACL '{rule}' is kept: {reason}") for rule, reason in kept.items())
     if not (going := [rule for rule in unused if rule not in kept]):
-        return Plan("", warnings=warnings)
+        return Plan("", consequences=warnings)
     plan = acls.revoking(going)
     [step] = plan.steps
     arguments = RevokeUnusedArguments(rules=step.arguments["rules"], queries=[*ended])
     step = step._replace(action="definition.revoke", sentence=_revocation(going), arguments=arguments)
-    return plan._replace(steps=(step,), warnings=warnings)
+    return plan._replace(steps=(step,), consequences=warnings)
 
 
 @action("definition.revoke", revocation_effects)

@@ -223,9 +223,11 @@ def test_a_read_only_mode_refuses_changes_in_their_preview(orders, tmp_path):
     assert orders.get("/mode") == {"mode": "READWRITE"}
 
 
-def test_the_mode_import_needs_force_where_schemas_exist(orders):
-    assert "--force" in logctl("schema", "mode", "IMPORT", "orders", "--dry-run", code=1).err
-    logctl("schema", "mode", "IMPORT", "orders", "--force", "-y")
+@pytest.mark.parametrize("flags", [("--force",), ("--allow", "import-over-schemas")])
+def test_the_mode_import_is_refused_where_schemas_exist(orders, flags):
+    for target in ("orders", "--global"):
+        assert "--allow import-over-schemas" in logctl("schema", "mode", "IMPORT", target, "-y", code=5).err
+    logctl("schema", "mode", "IMPORT", "orders", *flags, "-y")
     assert orders.get("/mode/orders") == {"mode": "IMPORT"}
 
 
