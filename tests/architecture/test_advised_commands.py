@@ -70,7 +70,7 @@ def fault_of(template):
     words = shlex.split(text_of(template).replace("...", UNKNOWN))
     if hasattr(command_of(words)[0], "commands") and UNKNOWN in "".join(words[:3]):
         return None
-    words = [word for word in words if not word.startswith(f"--{UNKNOWN}")]
+    words = [word for word in words if not word.startswith(f"--{UNKNOWN}")]  # its value stays, as an argument
     if not takes_cluster(words):
         return "the command takes no cluster: write it as text"
     with advising(PROD):

@@ -296,8 +296,8 @@ def kept_by_cluster(transition: AclTransition, operator: str | None, limit: int 
                 cause = f"if {ALLOW_WITHOUT_ACL}=true, which the brokers do not show: the cluster has no ACL"
                 severity = Severity.NOTE if added.isdisjoint(rules) else severity
             keeper = operator if operator and all(rule.principal != operator for rule in rules) else "User:ADMIN"
-            command = find("acl", "grant").advised({"principal": [keeper], "operation": ["all"], "cluster": True})
-            advice = f"to close the cluster to all other users: {command.line}"
+            grant = find("acl", "grant").advised({"principal": [keeper], "operation": ["all"], "cluster": True})
+            advice = f"to close the cluster to all other users: {grant.line}"
         fields = {"acls": [*map(str, rules)], "decided_by": deciding and str(deciding)}
         kept = Consequence("access-kept-by-cluster", severity, f"{access} stays allowed ({cause})", fields, advice)
         if deciding is None and settings.allow_without_acl is None:

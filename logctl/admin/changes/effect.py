@@ -65,6 +65,6 @@ def on_each(kind: str, argument: str, risk: Risk, *, deletes: bool = False) -> S
     def effects(arguments: Mapping[str, Any], context: StepContext) -> list[Effect]:
         entries = [arguments[argument]] if isinstance(arguments[argument], str) else arguments[argument] or ()
         names = dict.fromkeys(entry if isinstance(entry, str) else entry[0] for entry in entries)
-        return [Effect(risk, "", Resource(kind, name), deletes) for name in names]
+        return [Effect(risk, None, Resource(kind, name), deletes) for name in names]
 
     return effects

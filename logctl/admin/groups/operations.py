@@ -155,8 +155,7 @@ class CloneOffsets(NamedTuple):
         held = positions(source)
         topics = {topic for topic, _ in held}
         named = [topic for topic in self.topics if topic in topics]
-        names, _, suspect = match_topics(self.patterns, topics, named=named, owner=f"group {self.source}")
-        warnings = tuple(entry.sentence for entry in suspect)
+        names, _, warnings = match_topics(self.patterns, topics, named=named, owner=f"group {self.source}")
         if self.topics or self.patterns:
             held = {at: offset for at, offset in held.items() if at[0] in names}
         if not held:
@@ -209,8 +208,7 @@ class DeleteOffsets(NamedTuple):
             raise unknown_group(self.group, self.existing)
         current = positions(state)
         topics, missing_ok = {topic for topic, _ in current}, self.if_exists or bool(self.scope)
-        names, _, suspect = match_topics(self.patterns, topics, missing_ok=missing_ok, owner=f"group {self.group}")
-        warnings = tuple(entry.sentence for entry in suspect)
+        names, _, warnings = match_topics(self.patterns, topics, missing_ok=missing_ok, owner=f"group {self.group}")
         gone = [at for at in current if at[0] in names or self._includes(at)]
         read = [at for at in gone if key(at) in state["reads"]]
         if read:

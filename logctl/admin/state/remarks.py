@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.acls.acls import rules_seen
 from logctl.admin.acls.overruling import regranted
 from logctl.admin.acls.rules import rule_of_text
-from logctl.admin.changes.consequence import Consequence, Urgency, distinct, warning
+from logctl.admin.changes.consequence import Consequence, Severity, Urgency, distinct, warning
 from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
@@ -66,7 +66,7 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
         sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
         if whole.steps or strays or left_behind or unverified or unmet or keeps_drift:
             advice = f"to apply a changed password, add --set-passwords or run {Command('user alter')}"
-            remarks.append(warning("passwords-not-compared", f"{sentence}; {advice}"))
+            remarks.append(Consequence("passwords-not-compared", Severity.NOTE, f"{sentence}; {advice}"))
         else:
             note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
     if state.declared.skipped:

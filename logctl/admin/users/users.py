@@ -337,7 +337,7 @@ def _password_effects(arguments: PasswordArguments, context: StepContext) -> Ite
     mechanisms = (arguments["mechanism"], *arguments.get("further_mechanisms", ()))
     if replaced := " or ".join(filter(before.get("mechanisms", {}).get, mechanisms)):
         clients = f"clients that use the old password of {user} with {replaced}"
-        yield Effect(Risk.DISRUPTIVE, f"{clients} fail when they next connect")
+        yield Effect(Risk.DISRUPTIVE, warning("password-replaced", f"{clients} fail when they next connect"))
 
 
 @action("user.set", _password_effects, apis=("AlterUserScramCredentials",), words="set a password", harms_clients=True)

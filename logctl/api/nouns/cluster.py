@@ -136,6 +136,7 @@ class ClusterCommands(Commands):
         *,
         release: str | None = None,
         unsafe: bool = False,
+        allow: Names = OMITTED,
     ) -> Plan:
         """Downgrade feature levels.
 
@@ -145,6 +146,7 @@ class ClusterCommands(Commands):
             levels: Features with their new levels; metadata.version also takes a version, such as 4.2-IV1 or 4.2.
             release: Use the default feature levels of this Apache Kafka release.
             unsafe: Downgrade the named features even if doing so loses metadata.
+            allow: Accept this kind of harm; metadata-lost does what --unsafe does.
         """
         return self._change("cluster feature-downgrade", locals())
 
@@ -153,6 +155,7 @@ class ClusterCommands(Commands):
         features: Names = OMITTED,
         *,
         unsafe: bool = False,
+        allow: Names = OMITTED,
     ) -> Plan:
         """Disable features by setting their level to 0.
 
@@ -161,6 +164,7 @@ class ClusterCommands(Commands):
         Args:
             features: Names of the features to disable.
             unsafe: Disable the named features even if doing so loses metadata.
+            allow: Accept this kind of harm; metadata-lost does what --unsafe does.
         """
         return self._change("cluster feature-disable", locals())
 

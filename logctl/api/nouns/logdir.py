@@ -66,6 +66,6 @@ class LogdirCommands(Commands):
             broker: Id of the broker that holds the replicas to move.
             to: The log directory to move the replicas to.
             throttle: Throttle copying between log directories, in bytes per second, such as 50MiB.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("logdir move", locals())

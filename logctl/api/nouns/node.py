@@ -56,7 +56,7 @@ class NodeCommands(Commands):
                 Default: auto, or none if the user may not set throttles.
             per_broker: Let each broker send or receive at most N partitions at a time.
             batch: Move at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
             cordon: Keep new replicas off the broker until `logctl node undrain` (Apache Kafka 4.3 or later).
         """
         return self._change("node drain", locals())
@@ -80,7 +80,7 @@ class NodeCommands(Commands):
                 Default: auto, or none if the user may not set throttles.
             per_broker: Let each broker send or receive at most N partitions at a time.
             batch: Move at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("node undrain", locals())
 
@@ -107,7 +107,7 @@ class NodeCommands(Commands):
                 Default: auto, or none if the user may not set throttles.
             per_broker: Let each broker send or receive at most N partitions at a time.
             batch: Move at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
             data: Data folder of the local nodes, as given to `logctl up`. Default: the connected cluster's data folder.
             if_exists: Do not fail if the cluster has no such node.
         """
@@ -132,7 +132,7 @@ class NodeCommands(Commands):
                 Default: auto, or none if the user may not set throttles.
             per_broker: Let each broker send or receive at most N partitions at a time.
             batch: Move at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("node fill", locals())
 

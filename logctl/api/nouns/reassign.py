@@ -173,7 +173,7 @@ class ReassignCommands(Commands):
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
             per_broker: Let each broker send or receive at most N partitions at a time.
             batch: Move at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("reassign execute", locals())
 
@@ -200,7 +200,7 @@ class ReassignCommands(Commands):
                 Default: auto, or none if the user may not set throttles.
             per_broker: Let each broker send or receive at most N partitions at a time.
             batch: Move at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("reassign move", locals())
 
@@ -218,7 +218,7 @@ class ReassignCommands(Commands):
         Args:
             partitions: Topics, each with optional partition numbers, such as orders or orders:0,1.
             matching: Select the topics that match this shell pattern, except internal topics.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("reassign cancel", locals())
 
@@ -241,7 +241,7 @@ class ReassignCommands(Commands):
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
             per_broker: Let each broker send or receive at most N partitions at a time.
             batch: Move at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("reassign rollback", locals())
 

@@ -40,7 +40,7 @@ class StateCommands(StateExport):
             parameters: Set a parameter of the state files.
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
                 Default: auto, or none if the user may not set throttles.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
             set_passwords: Also set the declared passwords of existing users, which cannot be compared.
             start_groups: The topic's groups that start at offset 0 in new partitions. Default: empty, those without
                 members.

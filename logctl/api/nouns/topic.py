@@ -174,7 +174,7 @@ class TopicCommands(Commands):
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
                 Default: auto, or none if the user may not set throttles.
             per_broker: Let each broker send or receive at most N partitions at a time.
-            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
         """
         return self._change("topic alter", locals())
 

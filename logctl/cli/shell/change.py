@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Protocol, runtime_checkable
 
-from logctl.admin.changes.consequence import Severity
+from logctl.admin.changes.consequence import Severity, Source
 from logctl.admin.changes.consequence_classes import kind_rows
 from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
@@ -156,8 +156,8 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
 def _sum_up(plan: Plan) -> None:
     """Print what an apply of state files has left out, and its totals."""
     if files := plan.state_files:
-        for entry in files.consequences:
-            if entry.severity is Severity.NOTE and not entry.label:
+        for entry in plan.consequences:
+            if entry.severity is Severity.NOTE and entry.source is Source.PLANNER and not entry.label:
                 output.note(entry.sentence)
         if plan.steps or files.drift:
             output.note(totals_line(plan))

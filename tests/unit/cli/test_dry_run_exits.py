@@ -30,11 +30,10 @@ PLANS = {
         ({"exit_code": True, "fails_on_drift": True}, {"edit", "kept drift", "reverted drift"}),
     ],
 )
-def test_exit_code_reports_steps_and_fail_on_drift_reports_drift(monkeypatch, flags, reported):
-    monkeypatch.setattr(change, "check_rules", lambda session, plan: None)
+def test_exit_code_reports_steps_and_fail_on_drift_reports_drift(flags, reported):
     codes = {}
     for name, (steps, drift) in PLANS.items():
         plan = Plan("apply the files", steps=steps, state_files=StateFiles(drift=drift))
-        run = SimpleNamespace(plan=plan, session=None, validate=lambda: None)
+        run = SimpleNamespace(plan=plan, session=None, validate=lambda: None, check_dry_run=lambda allowed: None)
         codes[name] = change.carry_out(run, ChangeFlags(dry_run=True, **flags))
     assert codes == {name: Exit.CHANGES if name in reported else Exit.DONE for name in PLANS}

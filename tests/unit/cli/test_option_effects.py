@@ -9,15 +9,12 @@ import shlex
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
-from types import FunctionType, MethodType, SimpleNamespace
+from types import FunctionType, MethodType
 
 import pytest
 from support.command_parser import command_of
 from support.exploring.option_effects import Outcome, idle_options, own_options, unexcused
 
-from logctl.admin.changes.operation import Plan, SimpleOperation
-from logctl.admin.changes.snapshot import SnapshotRequest
-from logctl.admin.changes.warned import warned
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.cli.shell.output import warn
 from logctl.common.errors import LogctlError
@@ -172,10 +169,3 @@ def test_warning(run, line, warning):
 def test_setting_is_not_both_set_and_deleted(run):
     assert run(*command_of(["config", "set", "a=1", "--topic", "t", "--delete-config", "b"]))
     assert not run(*command_of(["config", "set", "a=1", "--topic", "t", "--delete-config", "a"]))
-
-
-def test_plan_has_the_warning():
-    operation = SimpleOperation(SnapshotRequest(), lambda _: Plan("title", warnings=("own",)))
-    request = SimpleNamespace(resolve=lambda session: operation)
-    assert warned(request, ()) is request
-    assert warned(request, ("added",)).resolve(None).plan(None).warnings == ("added", "own")
