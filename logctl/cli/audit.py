@@ -10,6 +10,7 @@ import typer
 from logctl.admin.catalogue import audit as catalogue
 from logctl.admin.changes.consequence import consequences_cell
 from logctl.admin.journal.listing import (
+    ALLOWED,
     LAST_COLUMNS,
     LISTED,
     UNNAMED,
@@ -132,6 +133,7 @@ SHOWN = Listing(
             *LAST_COLUMNS,
             Column("CHANGED-SINCE", changed_cell),
             plain("COMPARISON-ERROR", "comparison_error"),
+            ALLOWED,
         ),
     ),
     OfJournal,

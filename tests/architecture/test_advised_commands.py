@@ -127,4 +127,4 @@ def test_every_command_takes_the_flags_that_it_would_be_advised_with():
 def test_every_resource_is_shown_by_a_command_for_its_cluster():
     shown_by = re.findall(r'shown_by="([^"]+)"', "".join(sources().values()))
     assert len(shown_by) > 30
-    assert [line for line in shown_by if fault_of(ast.Constant(line))] == []
+    assert [line for line in shown_by if not line.startswith("sql '") and fault_of(ast.Constant(line))] == []

@@ -46,12 +46,6 @@ RANGES: Final = Resource("acl", "ranges")
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
 
-_NO_AUTHORIZER: Final = (
-    "the brokers run without authorizer.class.name, so all access is allowed; "
-    "`logctl up --secure --data NEW-FOLDER` starts a local cluster with ACLs, and "
-    "the playbook secure-running-cluster secures running local nodes"
-)
-
 
 class RulesArguments(TypedDict):
     rules: list[dict[str, Any]]
@@ -69,7 +63,12 @@ def list_rules(cluster: Cluster, wanted: Filter, deadline: Deadline) -> list[Rul
 
 
 def _with_hint(error: LogctlError) -> LogctlError:
-    error.hint = _NO_AUTHORIZER if error.kafka_name == "SECURITY_DISABLED" else error.hint
+    if error.kafka_name == "SECURITY_DISABLED":
+        error.hint = (
+            "the brokers run without authorizer.class.name, so all access is allowed; "
+            "`logctl up --secure --data NEW-FOLDER` starts a local cluster with ACLs, and "
+            f"{Command('playbook run secure-running-cluster -p data=FOLDER')} secures running local nodes"
+        )
     return error
 
 

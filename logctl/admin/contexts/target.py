@@ -40,10 +40,14 @@ BOOTSTRAP_VARIABLE: Final = "LOGCTL_BOOTSTRAP_SERVER"
 CONTEXT_VARIABLE: Final = "LOGCTL_CONTEXT"
 BACKUP_STORE_VARIABLE: Final = "LOGCTL_BACKUP_STORE"
 _CONFIRM_S: Final = 3.0
-_ON_MACHINES: Final = ("node exec", "node logs", "node ssh-check", "node status")
-"""The commands that take a context, and no other flag for a cluster."""
-_WITHOUT_SERVICES: Final = ("audit list", "audit rules", "audit show", "playbook history", "sql run")
-"""The commands that lack a flag for a service which their noun has."""
+_FEWER_FLAGS: Final = {
+    **dict.fromkeys(("node exec", "node ssh-check"), "-C"),
+    **dict.fromkeys(("node logs", "node status"), "-C -b"),
+    **dict.fromkeys(("dash", "dash observe"), "-C -b --command-config"),
+    **dict.fromkeys(("audit list", "audit rules", "audit show", "playbook history"), "-C -b --command-config -X"),
+    "sql run": "-C -b --command-config -X --registry",
+}
+"""The commands that lack some of their noun's flags for a cluster, each with the flags that it has."""
 
 
 class ClusterTarget(NamedTuple):
@@ -70,15 +74,15 @@ class ClusterTarget(NamedTuple):
         from logctl.admin.contexts.service_kinds import KINDS
 
         noun, name = words[0], " ".join(words[:2])
-        given = [("-C", self.context)]
-        if name not in _ON_MACHINES:
-            given += [("-b", self.bootstrap), ("--command-config", self.command_config)]
-            given += (("-X", pair) for pair in self.properties if noun != "dash")
-        if name not in _WITHOUT_SERVICES:
-            given += (
-                (f"--{kind}", url) for kind, url in self.services.items() if {noun, name} & {*KINDS[kind].flag_of}
-            )
-        return [word for flag, value in given if value for word in (flag, value)]
+        given = [
+            ("-C", self.context),
+            ("-b", self.bootstrap),
+            ("--command-config", self.command_config),
+            *(("-X", pair) for pair in self.properties),
+            *((f"--{kind}", url) for kind, url in self.services.items() if {noun, name} & {*KINDS[kind].flag_of}),
+        ]
+        taken = _FEWER_FLAGS.get(name, "").split() or [flag for flag, _ in given]
+        return [word for flag, value in given if value and flag in taken for word in (flag, value)]
 
     def overriding(self, reason: str | None) -> ClusterTarget:
         """Return the target with a reason to override the site's rules, or with none. Raises UsageError."""

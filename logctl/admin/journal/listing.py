@@ -122,9 +122,9 @@ def overrides_cell(plan: Mapping[str, Any]) -> str | None:
 LAST_COLUMNS: Final = (
     Column("FOREIGN", lambda plan: plain_cell(plan.get("foreign", False)), wide=True),
     Column("RUNNING-BY", lambda plan: plan.get("running_by"), wide=True),
-    Column("ALLOWED", lambda plan: ",".join(plan.get("allowed", ())) or None, wide=True),
     Column("DESCRIPTION", description_of, wide=True, prose=True),
 )
+ALLOWED: Final = Column("ALLOWED", lambda plan: ",".join(plan.get("allowed", ())) or None, wide=True)
 LISTED = Listing(
     "plans",
     ListedPlan,
@@ -142,6 +142,7 @@ LISTED = Listing(
         plain("BOOTSTRAP", "bootstrap", wide=True),
         Column("OVERRIDES", overrides_cell, wide=True, prose=True),
         *LAST_COLUMNS,
+        ALLOWED,
     ),
     also=OfJournal,
 )

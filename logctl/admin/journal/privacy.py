@@ -29,6 +29,10 @@ _TEXTS: Final = ("title", "sentence", "warnings", "message", "advice", "override
 _CREDENTIALS: Final = re.compile(
     r"(?<=://)\S+(?=@)|(?<=\?)[\w.-]+=\S+|(passw(or)?d|secret|token)=.+|-----BEGIN .+", re.IGNORECASE | re.DOTALL
 )
+_CLUSTER_FLAGS: Final = re.compile(
+    r"(?: (?:-[bCX]|--command-config|--registry|--connect|--flink) (?:'[^']*'|[^\s`;])+)+"
+)
+"""An advised command has the author's addresses, files and names of contexts. A reader has others."""
 _KEY_SETTING: Final = re.compile(r"[._](key|user\.info|authorization|connection\.string)$")
 _COMMAND_WORD: Final = re.compile(r"[a-z][a-z.-]*")
 
@@ -91,7 +95,9 @@ def _masked(value: Any, field: str = "") -> Any:
         return {name: HIDDEN if edit and is_secret_setting(name, str(edit)) else edit for name, edit in value.items()}
     if isinstance(value, dict):
         return {name: _masked(entry, name) for name, entry in value.items()}
-    return _CREDENTIALS.sub(HIDDEN, value) if isinstance(value, str) and field in _TEXTS else value
+    if isinstance(value, str) and field in _TEXTS:
+        return _CREDENTIALS.sub(HIDDEN, _CLUSTER_FLAGS.sub(" -C CONTEXT", value))
+    return value
 
 
 def is_secret_setting(setting: str, value: str) -> bool:

@@ -148,7 +148,7 @@ def _settings_left_out(session: Session) -> Iterator[str]:
         described = describe_each(session.cluster, entities, session.deadline)
         names = [entity.name for entity, configs in described.answers.items() if any(one.is_set for one in configs)]
         if names := sorted([*names, *(entity.name for entity in described.missing)]):
-            listing = Command(t"config list --{kind} NAME")
+            listing = Command(t"config list {[f'--{kind}', 'NAME']}")
             yield f"{sentence}: {join_names(names, 10)}; show them with {listing}"
 
 

@@ -53,7 +53,9 @@ class Operator:
         # No client writes during a command, so a move need not sample the write rates for seconds.
         with self._watching_writes(crash_after), patch("logctl.admin.moves.facts._SAMPLE_S", 0.001):
             result = run_command(*shlex.split(line), stdin=stdin, env=self.environment)
-        advised = (text.split() for text in re.findall(r"`logctl ([^`]+)`", result.out + result.err))
+        advised = (
+            text.split() for text in re.findall(r"`logctl ([^`]+)`", result.data.decode(errors="replace") + result.err)
+        )
         astray = [words for words in advised if not {"-b", "-C", "--help"} & {*words} and takes_cluster(words)]
         assert astray == [], f"the advice of `{line}` does not name the cluster"
         return result

@@ -83,7 +83,7 @@ PROBES = {
     ),
     "trim": Probe(lambda kafka: kafka.topic.trim(TOPIC, before_offset=5), _of_plan, GROUP),
     "partitions": Probe(lambda kafka: kafka.topic.alter(TOPIC, partitions=3), _of_plan, GROUP),
-    "fewer replicas": Probe(lambda kafka: kafka.topic.alter(TOPIC, replication_factor=1), _of_plan, "declined"),
+    "fewer replicas": Probe(lambda kafka: kafka.topic.alter(TOPIC, replication_factor=1), _of_plan, "min-isr"),
     "group list": Probe(lambda kafka: kafka.group.list(), *_field("groups", GROUP, "state")),
     "lag summary": Probe(lambda kafka: kafka.group.lag(summary=True), *_field("groups", GROUP, "total_lag")),
     "group delete": Probe(lambda kafka: kafka.group.delete(GROUP), _of_plan, GROUP),

@@ -124,7 +124,7 @@ class _Routes:
             assert plan["steps"], "the case changes nothing"
             yield "saved plan", self._saved("saved", plan)
             steps = [step | {"risk": "safe"} for step in plan["steps"]]
-            yield "edited plan", self._saved("edited", plan | {"steps": steps, "consequences": []})
+            yield "edited plan", self._saved("edited", plan | {"steps": steps, "consequences": [], "warnings": []})
             yield "colleague's plan", self._taken_over()
 
     def _dry_run(self, line, home=None):

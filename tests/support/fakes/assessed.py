@@ -57,7 +57,7 @@ def judged(operation, seen):
 
 def warnings_of(plan):
     """Return the sentences of the plan's warnings."""
-    return tuple(plan.document_warnings())
+    return plan.warnings
 
 
 def kinds_of(plan):

@@ -21,6 +21,10 @@ from logctl.cli.shell.output import Format, Layout, laid_out, lay_out
 from logctl.cli.shell.streams import OutputLost
 
 DERIVED = {
+    ".consequences.category": "follows from the kind",
+    ".consequences.source": "only a stored plan needs it",
+    ".remaining.category": "follows from the kind",
+    ".remaining.source": "only a stored plan needs it",
     ".name": "put together from other fields, or the name that CSV begins with",
     ".id": "of a node, which has it in its name",
     ".topic": "part of the partition's name",

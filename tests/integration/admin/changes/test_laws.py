@@ -74,7 +74,8 @@ def test_dry_runs_of_the_catalogue_only_read_or_validate_and_find_no_harm(judge,
     for line in catalogue_examples(bootstrap):
         result = operator.run(f"{line} --dry-run")
         assert operator.writes == [], line
-        assert "--allow" not in result.err, line
+        is_for_logins = line.startswith("quota set") and "--user" in line  # this cluster has none
+        assert ("--allow" in result.err) is is_for_logins, line
 
 
 @pytest.mark.smoke

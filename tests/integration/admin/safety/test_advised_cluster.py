@@ -30,7 +30,7 @@ def test_a_pasted_remedy_changes_the_same_cluster(logctl):
 def test_each_connection_of_a_program_gets_its_own_flags(logctl):
     def hint(address):
         with api.connect(address) as kafka, pytest.raises(api.NotFound) as failure:
-            kafka.topic.describe("no-such-topic-anywhere")
+            kafka.group.history("no-such-group")
         return failure.value.hint
 
     addresses = [logctl.bootstrap, f"{logctl.bootstrap},{logctl.bootstrap}"] * 2

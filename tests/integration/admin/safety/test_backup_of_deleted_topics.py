@@ -19,7 +19,7 @@ def test_the_other_topics_are_saved(logctl, tmp_path, monkeypatch, module, funct
 
     def after_deletion(*arguments):
         monkeypatch.setattr(module, function, genuine)
-        logctl(f"topic delete {name} -y")
+        logctl(f"topic delete {name} -y --allow service-state")
         return genuine(*arguments)
 
     monkeypatch.setattr(module, function, after_deletion)

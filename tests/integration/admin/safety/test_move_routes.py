@@ -151,7 +151,7 @@ def test_the_undo_of_a_deletion_gives_the_way_back_to_the_chosen_brokers(cluster
     for line in ("topic create pinned --replica-assignment 1:2,2:1", "topic delete pinned -y"):
         assert operator.run(line).code == 0
     warnings = operator.run("audit undo last --dry-run -o json").json["warnings"]
-    assert any("`logctl reassign execute --topic pinned --to-brokers 1,2`" in warning for warning in warnings)
+    assert any("`logctl reassign execute --topic pinned --to-brokers 1,2 -b" in warning for warning in warnings)
 
 
 def test_the_undo_of_a_cancellation_is_a_whole_move(run, cluster, tmp_path, monkeypatch):

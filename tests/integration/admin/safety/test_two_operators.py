@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
     ("action", "argument", "command", "other"),
     [
         (change_settings, "changes", "config set --topic @ segment.ms=7000000", {"segment.ms": "8000000"}),
-        (change_quota, "limits", "quota set --user @ producer_byte_rate=7000000", {"producer_byte_rate": 8000000}),
+        (change_quota, "limits", "quota set --client @ producer_byte_rate=7000000", {"producer_byte_rate": 8000000}),
     ],
     ids=["a setting", "a quota"],
 )

@@ -166,7 +166,8 @@ def test_no_entry_leads_to_a_file_or_an_address(bob, takeover, name, tmp_path):
         ):
             assert "where it began" in bob(*takeover(local, **fields), "-y", code=1).err
         saved = {"store": {"url": str(tmp_path / "made")}, "name": name, "label": "x"}
-        bob(*takeover(step("topic.delete", name=name, save_first=saved), **fields), "-y")
+        deletion = takeover(step("topic.delete", name=name, save_first=saved), **fields)
+        bob(*deletion, "-y", "--allow", "not-saved")
         assert select.select([listener], [], [], 0)[0] == []
     assert password.stat().st_atime == 0
     assert not (tmp_path / "made").exists()

@@ -6,6 +6,7 @@ import pytest
 
 from logctl.admin.changes.snapshot import topic_from, topics_of
 from logctl.admin.topics.topics import FoundTopics
+from logctl.client.connection.client import Client
 from logctl.client.routing import Cluster
 from logctl.tui.screens.partitions import _Partitions
 from logctl.wire.messages.metadata import MetadataResponse, MetadataResponsePartition, MetadataResponseTopic
@@ -44,7 +45,7 @@ def rows_of(reader, topic):
     ids=str,
 )
 def test_every_change_reaches_the_topic_and_its_rows(changes):
-    cluster, reader, changed = Cluster(None), _Partitions(""), response(**changes)
+    cluster, reader, changed = Cluster(Client([])), _Partitions(""), response(**changes)
     rows_of(reader, topic_of(cluster, response()))
     topic = topic_of(cluster, changed)
     assert topic == topic_from(changed.topics[0])
@@ -52,7 +53,7 @@ def test_every_change_reaches_the_topic_and_its_rows(changes):
 
 
 def test_unchanged_topics_and_rows_are_the_same_objects():
-    cluster, reader = Cluster(None), _Partitions("")
+    cluster, reader = Cluster(Client([])), _Partitions("")
     first = topic_of(cluster, response())
     rows = rows_of(reader, first)
     assert topic_of(cluster, response()) is first

@@ -253,7 +253,7 @@ def test_groups_are_deleted() -> None:
 
 def test_deleting_all_groups_keeps_those_with_members() -> None:
     plan = judged(DeleteGroups(("g", "h"), skip_live=True), seen(g=group("Stable", members=("m",)), h=group(t_0=1)))
-    assert (list(moved(plan)), plan.document_warnings()) == (["h"], ["groups with members are not deleted: g"])
+    assert (list(moved(plan)), list(plan.warnings)) == (["h"], ["groups with members are not deleted: g"])
 
 
 def test_rows_without_an_offset_and_groups_without_a_row_are_named(tmp_path) -> None:
@@ -267,7 +267,7 @@ def test_json_has_a_warning_for_each_partition_whose_range_lacks_the_offset() ->
     held = {("t", number): HELD["t", 0] for number in range(5)}
     plan = judged(ResetGroups(("g",), ResetTarget(ResetTo.OFFSET, 300), tuple(held), held), seen(g=group(t_0=100)))
     assert not unallowed(plan, ())
-    assert plan.document_warnings() == [
+    assert list(plan.warnings) == [
         f"partition t:{number} ends at offset 100: resetting the group to 100, not the requested 300"
         for number in range(5)
     ]

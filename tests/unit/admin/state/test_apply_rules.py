@@ -192,7 +192,7 @@ def test_a_topic_with_the_name_of_a_super_user_is_pruned_without_a_prompt():
 def test_delete_names_the_topic_of_another_owner_whether_it_goes_or_stays(removals, steps, warns):
     plan = state("scope: {topics: ['*']}", removals._replace(holder=lambda _: "b declares")).plan(seen(topic("t")))
     assert (len(plan.steps), "other-owner" in kinds(plan)) == (steps, warns)
-    assert any("b declares" in text for text in plan.warnings) is (removals == DELETE)
+    assert any("b declares" in text for text in plan.warnings) is removals.deletes
 
 
 def test_delete_alone_removes_a_dropped_topic_in_scope():

@@ -112,7 +112,7 @@ def test_a_first_apply_names_the_access_that_it_creates(resource, on_drift, owne
 def test_prune_deletes_no_super_user_without_a_prompt(change, deletes, is_refused):
     state = SimpleNamespace(declared=SimpleNamespace(removals=Removals(deletes)))
     snapshot = SimpleNamespace(states={plan.users.LOGIN_SETTINGS: {"super_users": ["User:root"]}})
-    assert bool(plan.ApplyState._super_user_refusal(state, Plan("apply", (change,)), snapshot)) is is_refused
+    assert any(plan.ApplyState._pruned_super_users(state, Plan("apply", (change,)), snapshot)) is is_refused
 
 
 WRITE = Rule("User:api", "*", "topic", "booking.crew", "literal", "write", "allow")

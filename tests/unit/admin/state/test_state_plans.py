@@ -218,8 +218,8 @@ def strange_world() -> Snapshot:
 def test_undeclared_access_is_reported_by_kind() -> None:
     plan = judged(state(ACCESS), strange_world())
     assert not plan.steps
+    assert "passwords-not-compared" in [entry.kind for entry in plan.consequences]
     assert [warning.split(";")[0] for warning in plan.warnings] == [
-        "a cluster does not reveal passwords, so those declared for a-app were not compared",
         "SCRAM-SHA-512 of user a-app is not declared in the state files",
         "user a-old, which is in the scope of owner a (`scope.users`), is not declared in the state files",
         "ACL allow User:a-app write on topic a-1, which is in the scope of owner a (`scope.acls`), "

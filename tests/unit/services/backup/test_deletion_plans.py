@@ -68,7 +68,7 @@ def test_the_undo_keeps_the_brokers_of_a_topic_that_was_placed_on_purpose(with_s
     ],
 )
 def test_a_deletion_warns_of_hidden_groups_and_of_a_seal_that_can_return(with_saving, step, options, commands):
-    assert commands_in(" ".join(with_saving(step, **options).document_warnings())) == commands
+    assert commands_in(" ".join(with_saving(step, **options).warnings)) == commands
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_an_undo_names_the_move_back_to_the_chosen_brokers(monkeypatch, with_sav
     fix_results(monkeypatch, restore_topic, TopicPlanner=SimpleNamespace(plan=lambda _: Plan(""), left_out=[]))
     fix_results(monkeypatch, application_warnings, application_warnings=[])
     step = Step("backup-topic.restore", "", {"name": "orders", "store": {}, "label": "label", **placed})
-    assert commands_in(" ".join(deletions.with_restores(Plan("", steps=(step,)), None).document_warnings())) == commands
+    assert commands_in(" ".join(deletions.with_restores(Plan("", steps=(step,)), None).warnings)) == commands
 
 
 def test_a_saved_topic_is_offered_although_another_step_has_saved_nothing(with_saving):
