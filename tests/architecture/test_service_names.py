@@ -1,8 +1,8 @@
 """`admin/` and `cli/shell/` know services only through the list in `admin/plugins.py`.
 
 The tests look at imports, and at each text that is a name rather than a sentence: one or two words, such as a key, a
-compared value or a command. They allow help texts, messages and comments that mention a service, the names of
-variables and functions, and the texts in `ALLOWED`.
+compared value or a command. They allow help texts, messages, advised commands and comments that mention a
+service, the names of variables and functions, and the texts in `ALLOWED`.
 """
 
 from __future__ import annotations
@@ -28,6 +28,8 @@ ALLOWED = {
     "logctl/admin/records/record_view.py": {"registry"},
     # Released names of client properties, and prefixes of the properties of other clients.
     "logctl/admin/contexts/edits.py": {"connect.url", "schema.registry.url", "backup_store", "backup-store"},
+    # A service takes fewer flags than the commands that talk to it.
+    "logctl/admin/contexts/target.py": {"sql run"},
     # A field of every context.
     "logctl/admin/contexts/context_file.py": {"backup_store"},
     "logctl/admin/contexts/property_names.py": {"schema.registry.basic.auth.user.info", "schema.registry.", "metrics."},
@@ -35,7 +37,8 @@ ALLOWED = {
 
 
 def shared_texts() -> list[tuple[str, str]]:
-    constants = nodes_of(ast.Constant)
+    advised = {call.args[0] for _, call in nodes_of(ast.Call) if getattr(call.func, "id", "") == "Command"}
+    constants = (entry for entry in nodes_of(ast.Constant) if entry[1] not in advised)
     return [(path, node.value) for path, node in constants if path.startswith(SHARED) and isinstance(node.value, str)]
 
 

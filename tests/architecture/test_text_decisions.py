@@ -60,7 +60,6 @@ REPETITIONS = {
     "admin/changes/preview.py:_is_named": "the resource",
     "admin/health/causes/listing.py:repeats_finding": "a finding that a cause quotes",
     "admin/playbooks/account.py:advise": "the command that continues the run",
-    "admin/playbooks/planning.py:consequences": "a warning of the plan",
     "admin/playbooks/remote_access.py:_answers": "the host",
     "services/registry/admin/listing.py:": "the field",
     "tui/dialogs/job_text.py:_repeats_error": "the job's error",

@@ -8,7 +8,6 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-from logctl.client.names import near_names
 from logctl.common.errors import UsageError
 
 
@@ -63,6 +62,8 @@ def allowed_kinds(words: Iterable[str]) -> frozenset[str]:
     """Return the kinds that the values of --allow name, also between commas. Raises UsageError for any other word."""
     kinds = frozenset(kind.strip() for word in words for kind in word.split(","))
     for kind in sorted(kinds and kinds - kind_rows().keys()):
+        from logctl.client.names import near_names
+
         near = near_names(kind, (row.kind for row in kind_rows().values() if row.category.refuses))
         hint = "allow each kind that the refusal or --dry-run names; nothing allows all of them"
         raise UsageError(

@@ -58,7 +58,7 @@ _METRICS: Final = {
 
 def engine_warnings(engine: str, *, has_metrics: bool) -> list[Consequence]:
     """Return the warnings about what changes with the switch to this engine."""
-    metrics = [warning("metrics-change", _METRICS[engine], engine=engine)] if has_metrics else []
+    metrics = [warning("gauges-change", _METRICS[engine], engine=engine)] if has_metrics else []
     return [*(warning("engine-differs", text, engine=engine) for text in _DIFFERENCES[engine]), *metrics]
 
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 TOPIC, GROUP, TRANSACTION = "shop.orders", "shop.billing", "shop.checkout"
 BLOCKED_TOPIC, PROTECTED_TOPIC = "shop.payments", "shop.kept-ledger"
-_GAP_KINDS = ("unknown", "not-validated", "not-permitted")
+_GAP_KINDS = ("unknown", "unchecked", "not-validated", "not-permitted")
 
 
 class Probe(NamedTuple):
@@ -27,7 +27,7 @@ def gaps(document):
     for entry in entries:
         fields = entry.get("fields", {})
         is_hidden = "hidden" in entry["kind"] or any("hidden" in name and fields[name] for name in fields)
-        is_hidden |= fields.get("readers_complete") is False
+        is_hidden |= fields.get("readers_complete") is False or fields.get("min_insync_replicas", 0) is None
         if entry["kind"] in _GAP_KINDS or entry["kind"].endswith("-unknown") or is_hidden:
             found.add(entry.get("message") or entry["title"])
     return found if document.get("complete", True) else found | {"incomplete"}

@@ -147,7 +147,8 @@ def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Rem
         yield _settings_template(topic)
     if topic.entry:
         label = "give up, and use the topic as it is" + (f" ({_ONLY_SAVED})" if restore.replaces else "")
-        yield read_remedy(label, ["backup", "restore", "--topic", topic.name, "--give-up", *restore.store_options])
+        give_up = Command(t"backup restore --topic {topic.name} --give-up {[*restore.store_options]}")
+        yield read_remedy(label, give_up.words)
 
 
 def _settings_template(topic: ClosedTopic) -> Remedy:

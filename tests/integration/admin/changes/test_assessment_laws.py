@@ -93,6 +93,31 @@ class TestHiddenTopics:
         assert result.code in (1, 4, 5, 8), result
 
 
+@pytest.mark.smoke
+@pytest.mark.on_both
+def test_the_owner_of_a_prefix_does_its_daily_work_without_allowing_anything(site):
+    def work(*lines):
+        for line in lines:
+            result = site.run(f"{line} -y", OWNER, home=OWNER)
+            assert result.code == 0, (line, result.err)
+            site.settle()
+
+    work("topic create shop.daily --partitions 1")
+    site.write("shop.daily", "abcab")
+    work(
+        "topic alter shop.daily --partitions 2",
+        "config set --topic shop.daily retention.ms=2d max.message.bytes=500KiB",
+        "audit undo last",
+        "group reset shop.billing --topic shop.daily --to-earliest",
+        "group clone-offsets shop.billing shop.mail",
+        "record copy shop.daily shop.daily-copy --create",
+        "config set --topic shop.daily-copy cleanup.policy=compact",
+        "topic trim shop.daily:0 --before-offset 1",
+        "group delete shop.billing shop.mail",
+        "topic delete shop.daily shop.daily-copy",
+    )
+
+
 @pytest.fixture(scope="class")
 def shop(site):
     with shop_with_findings(site) as examiner:
