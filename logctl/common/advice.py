@@ -36,7 +36,7 @@ def advising(cluster: AdvisedCluster | None) -> Iterator[None]:
 
 
 class Command:
-    """A command that takes the flags for a cluster. `line` is what follows `logctl`. A value in a template is never
+    """An advised command. `line` is what follows `logctl`. A value in a template is never
     split or read as shell syntax, and a list stands for a word for each of its items. `on`: the cluster, if it is not
     the selected one. In a sentence, the command stands between backticks."""
 

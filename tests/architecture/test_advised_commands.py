@@ -11,6 +11,7 @@ from support.command_parser import UNKNOWN, command_of, suggestion_fault, takes_
 from logctl.admin.command_nesting import nested
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.playbooks.messages import with_commands
 from logctl.common.advice import Command, advising
 
 PACKAGE = Path(__file__).parents[2] / "logctl"
@@ -71,13 +72,13 @@ def fault_of(template):
     if hasattr(command_of(words)[0], "commands") and UNKNOWN in "".join(words[:3]):
         return None
     words = [word for word in words if not word.startswith(f"--{UNKNOWN}")]  # its value stays, as an argument
-    if not takes_cluster(words):
-        return "the command takes no cluster: write it as text"
     with advising(PROD):
         reaching = shlex.split(Command(shlex.join(words)).line)[1:]
     command, rest = command_of(reaching)
     if fault := suggestion_fault(reaching):
         return fault
+    if not takes_cluster(words):
+        return None if reaching == words else "has flags that mean something else"
     given, _, _ = command.make_parser(command.context_class(command, **command.context_settings)).parse_args(rest)
     values = {flag: given.get(option.name) for option in command.params for flag in option.opts}
     is_reached = values["-C"] == "prod" and values.get("-b", "prod:9092") == "prod:9092"
@@ -119,7 +120,7 @@ def test_every_command_takes_the_flags_that_it_would_be_advised_with():
         shown = [name for name, child in (children or {}).items() if not child.hidden]
         return [words] if children is None else [found for name in shown for found in commands([*words, name])]
 
-    advisable = [nested(words) for words in commands([]) if takes_cluster(words)]
+    advisable = [nested(words) for words in commands([])]
     assert len(advisable) > 200
     assert [words for words in advisable if fault_of(ast.Constant(" ".join(words)))] == []
 
@@ -128,3 +129,12 @@ def test_every_resource_is_shown_by_a_command_for_its_cluster():
     shown_by = re.findall(r'shown_by="([^"]+)"', "".join(sources().values()))
     assert len(shown_by) > 30
     assert [line for line in shown_by if not line.startswith("sql '") and fault_of(ast.Constant(line))] == []
+
+
+def test_every_command_in_a_playbook_reaches_the_cluster():
+    texts = (" ".join(path.read_text(encoding="utf-8").split()) for path in PACKAGE.parent.glob("playbooks/*.yaml"))
+    marked = [found for text in texts for found in re.findall(r"`logctl [^`\"]+`", re.sub(r"\${\w+}", "NAME", text))]
+    assert len(marked) > 100
+    with advising(PROD):
+        advised = [shlex.split(with_commands(text).strip("`"))[1:] for text in marked]
+    assert [words for words in advised if takes_cluster(words) and "prod" not in words] == []

@@ -41,13 +41,16 @@ CONTEXT_VARIABLE: Final = "LOGCTL_CONTEXT"
 BACKUP_STORE_VARIABLE: Final = "LOGCTL_BACKUP_STORE"
 _CONFIRM_S: Final = 3.0
 _FEWER_FLAGS: Final = {
+    **dict.fromkeys(("apache", "completion", "context", "down", "engine", "help", "service", "tls", "up"), ""),
+    **dict.fromkeys(("connect plugin", "metrics setup", "mirror run", "node format", "state lint"), ""),
+    **dict.fromkeys(("playbook lint", "playbook list", "playbook show"), ""),
     **dict.fromkeys(("node exec", "node ssh-check"), "-C"),
     **dict.fromkeys(("node logs", "node status"), "-C -b"),
-    **dict.fromkeys(("dash", "dash observe"), "-C -b --command-config"),
+    **dict.fromkeys(("dash", "observe"), "-C -b --command-config"),
     **dict.fromkeys(("audit list", "audit rules", "audit show", "playbook history"), "-C -b --command-config -X"),
     "sql run": "-C -b --command-config -X --registry",
 }
-"""The commands that lack some of their noun's flags for a cluster, each with the flags that it has."""
+"""The nouns and commands that lack some flags for a cluster, each with the flags that it has."""
 
 
 class ClusterTarget(NamedTuple):
@@ -71,8 +74,10 @@ class ClusterTarget(NamedTuple):
 
     def flags_for(self, words: Sequence[str]) -> list[str]:
         """Return the flags with which the advised command of these words reaches the same cluster and services."""
+        from logctl.admin.command_nesting import unnested
         from logctl.admin.contexts.service_kinds import KINDS
 
+        words = unnested(words)
         noun, name = words[0], " ".join(words[:2])
         given = [
             ("-C", self.context),
@@ -81,8 +86,9 @@ class ClusterTarget(NamedTuple):
             *(("-X", pair) for pair in self.properties),
             *((f"--{kind}", url) for kind, url in self.services.items() if {noun, name} & {*KINDS[kind].flag_of}),
         ]
-        taken = _FEWER_FLAGS.get(name, "").split() or [flag for flag, _ in given]
-        return [word for flag, value in given if value and flag in taken for word in (flag, value)]
+        taken = _FEWER_FLAGS.get(name, _FEWER_FLAGS.get(noun))
+        given = [(flag, value) for flag, value in given if taken is None or flag in taken.split()]
+        return [word for flag, value in given if value for word in (flag, value)]
 
     def overriding(self, reason: str | None) -> ClusterTarget:
         """Return the target with a reason to override the site's rules, or with none. Raises UsageError."""

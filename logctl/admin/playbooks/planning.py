@@ -23,6 +23,7 @@ from logctl.admin.expressions.expressions import FaultyExpression, names_in, sho
 from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks.begun_plans import last_plan, taken_up
+from logctl.admin.playbooks.messages import with_commands
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ITEM,
@@ -272,7 +273,9 @@ class PlaybookPlanner:
             return self._remote(kind, key, title, variables)
         if isinstance(kind, ApprovalStep):
             self._unforeseen = key
-            return PlannedStep(key, title, ASKED, (shown(variables.filled(kind.question, self._session)),))
+            return PlannedStep(
+                key, title, ASKED, (with_commands(shown(variables.filled(kind.question, self._session))),)
+            )
         assert isinstance(kind, TellStep)
         if self._unforeseen or self._projected:
             self._try_text(kind, variables)
@@ -313,7 +316,7 @@ class PlaybookPlanner:
             self._unforeseen = key
         elif not (holds or self.projection or step.on_failure == CONTINUE):
             otherwise = "" if kind.otherwise is None else shown(variables.filled(kind.otherwise, self._session))
-            return PlannedStep(key, title, REFUSED, (otherwise or f'the check "{title}" does not hold',))
+            return PlannedStep(key, title, REFUSED, (with_commands(otherwise) or f'the check "{title}" does not hold',))
         return PlannedStep(key, title, CHECKED, (state, *(() if holds else waits)))
 
     def _checked_later(self, key: str, title: str, waits: tuple[str, ...]) -> PlannedStep:

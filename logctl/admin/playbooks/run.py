@@ -56,6 +56,7 @@ from logctl.admin.playbooks.events import (
     PlaybookWarns,
 )
 from logctl.admin.playbooks.finished_steps import Drift, drift_refusal, find_drift
+from logctl.admin.playbooks.messages import with_commands
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ROLLBACK,
@@ -377,11 +378,11 @@ class PlaybookRun:
         if isinstance(kind, RemoteStep):
             return (yield from self._remote(step, kind, key, variables))
         if isinstance(kind, ApprovalStep):
-            asking = self._approval(shown(variables.filled(kind.question, self._now())))
+            asking = self._approval(with_commands(shown(variables.filled(kind.question, self._now()))))
             yield from asking if is_repeated else self._unlocked(key, asking)
             return True
         assert isinstance(kind, TellStep)
-        yield PlaybookTells(shown_lines(variables.filled(kind.text, self._now())))
+        yield PlaybookTells(with_commands(shown_lines(variables.filled(kind.text, self._now()))))
         return None
 
     # -- kinds of steps ------------------------------------------------------------------------------------------------

@@ -14,6 +14,7 @@ from logctl.admin.playbooks.events import (
     PlaybookSees,
     PlaybookWaits,
 )
+from logctl.admin.playbooks.messages import with_commands
 from logctl.admin.playbooks.model import (
     ROLLBACK,
     CheckStep,
@@ -67,7 +68,8 @@ def wait_for_condition(session: Session, kind: CheckStep, key: str, variables: P
             unmet = f"the step's condition `{kind.condition.text}` does not hold{waited}"
             values = f" (last seen: {obstacle})" if obstacle else ""
             raise OperationFailed(
-                f"{otherwise or unmet}{values}", "" if otherwise else f"the condition is at {kind.condition.where}"
+                f"{with_commands(otherwise) or unmet}{values}",
+                "" if otherwise else f"the condition is at {kind.condition.where}",
             )
         if obstacle and obstacle != last_seen and patience.elapsed_s >= next_report_s:
             last_seen, next_report_s = obstacle, patience.elapsed_s + _REPORT_EVERY_S

@@ -48,7 +48,7 @@ DAILY = {
     "compact status": "",
     "compact trigger prices -y": f"{HOSTED} redpanda kfake",
     "quota set --client-id {name} producer_byte_rate=1MiB -y": HOSTED,
-    "quota set --client {name} producer_byte_rate=1MiB -y": f"{HOSTED} redpanda",
+    "quota set --user {name} producer_byte_rate=1MiB -y --allow quota-without-logins": f"{HOSTED} redpanda",
     "acl grant --principal User:{name} --operation read --topic orders": "msk-serverless event-hubs",
     "acl revoke --principal User:{name} -y": "event-hubs",
     "reassign execute --topic orders --replication-factor 2 --dry-run": f"{HOSTED} kfake",
@@ -271,7 +271,8 @@ def test_the_dashboard_asks_for_no_permission_that_cannot_help(site, monkeypatch
 
 
 def test_settings_that_are_known_to_fail_are_named(site):
-    refused = site.run("msk-serverless", "config set --topic orders segment.ms=1h cleanup.policy=compact -y", 1).err
+    line = "config set --topic orders segment.ms=1h cleanup.policy=compact -y --allow keyless-records"
+    refused = site.run("msk-serverless", line, 1).err
     assert "does not allow segment.ms" in refused
     assert "does not allow changing the cleanup.policy" in refused
     preview = site.run("redpanda", "topic create planned --config min.insync.replicas=1 --dry-run")

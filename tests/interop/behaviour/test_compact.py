@@ -143,9 +143,10 @@ def test_a_log_in_the_active_segment_is_held_and_a_trigger_gives_its_sizes(logct
 def test_a_trigger_fails_when_all_records_are_too_young(logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("table")
     updates(logctl, name, 200, "min.compaction.lag.ms=3600000")
-    preview = logctl("compact", "trigger", name, "--dry-run").out
+    preview = logctl("compact", "trigger", name, "--dry-run", code=5).out
     assert (preview.count("can be removed"), "nothing can be removed now" in preview) == (1, True)
-    assert "yet because of min.compaction.lag.ms" in logctl("compact", "trigger", name, "--wait", "-y", code=1).err
+    failed = logctl("compact", "trigger", name, "--wait", "-y", "--allow", "compaction-waits", code=1)
+    assert "yet because of min.compaction.lag.ms" in failed.err
 
 
 @only("apache")

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 from logctl.admin.listings.wording import with_noun
 from logctl.admin.plugins import plugins
 from logctl.common.advice import Command
-from logctl.common.system import shell_words
 
 _DECLARED: Final = [kind for plugin in plugins() if plugin.check for kind in plugin.check.cause_kinds]
 SERVICE_KINDS: Final = ("service-down", "service-problem", *_DECLARED, "service-unchecked")
@@ -176,8 +175,7 @@ def start_remedy(label: str, node_ids: Sequence[int], data: str | None = None) -
 
 def read_remedy(label: str, words: Sequence[str], record: RecordPosition | None = None) -> Remedy:
     """A remedy that only shows data, or that has no form in the dashboard. `words` follow `logctl`."""
-    is_local = words[0] == "service"
-    command = shell_words.join(["logctl", *words]) if is_local else Command(t"{list(words)}").line
+    command = Command(t"{list(words)}").line
     return {"label": label, "command": command, "change": None, "arguments": {}, "record": record}
 
 

@@ -340,7 +340,7 @@ def test_playbooks_refuse_to_stop_the_only_replica_of_a_partition(
     server.program("systemctl", "echo MainPID=7")
     reaching("topic", "create", name, "--replication-factor", "1", "-C", "here")
     given = () if playbook == "rolling-restart-ssh" else ("-p", "install=false")
-    refused = reaching("playbook", "run", playbook, *given, "-C", "here", "-y", code=1)
+    refused = reaching("playbook", "run", playbook, *given, "-C", "here", "-y", code=5)
     assert "would be unavailable for reads and writes" in refused.err
 
 

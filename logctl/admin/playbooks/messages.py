@@ -1,0 +1,23 @@
+"""The markup of a playbook's messages: a logctl command between backticks is advised for the run's cluster."""
+
+import re
+from contextlib import suppress
+
+from logctl.common.advice import Command
+from logctl.common.errors import UsageError
+
+_SELECTING = frozenset({"-C", "--context", "-b", "--bootstrap", "--bootstrap-server"})
+
+
+def with_commands(message: str) -> str:
+    """Return the message with the cluster's flags in each command. A command that names a cluster, or has shell syntax
+    such as a pipe, stays as its author wrote it."""
+    return re.sub(r"`logctl ([a-z][^`|&;<>$\\]*)`", _advised, message)
+
+
+def _advised(marked: re.Match[str]) -> str:
+    with suppress(UsageError):  # a quotation mark is not closed
+        command = Command(marked[1])
+        if _SELECTING.isdisjoint(word.partition("=")[0] for word in command.words):
+            return str(command)
+    return marked[0]
