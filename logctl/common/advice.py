@@ -21,7 +21,8 @@ class AdvisedCluster(Protocol):
 
 
 selected_cluster: Final = ContextVar[AdvisedCluster | None]("selected_cluster", default=None)
-"""Belongs to one thread or task, because a program and the dashboard can use several clusters at once."""
+"""Belongs to one thread or task, because a program and the dashboard can use several clusters at once. A thread
+that does a part of a command is started with `context=copy_context()`."""
 
 
 @contextmanager

@@ -11,6 +11,7 @@ import socket
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
+from contextvars import copy_context
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
@@ -177,7 +178,7 @@ class _Starter(threading.Thread, Reporter):
     def __init__(self, folder: Path, node_id: int, timeout_s: float, *, without_volume: bool = False) -> None:
         import ssl  # noqa: F401 - before the engine, which hides ssl from all threads while it imports asyncio
 
-        super().__init__(name=f"start of node {node_id}", daemon=True)
+        super().__init__(name=f"start of node {node_id}", daemon=True, context=copy_context())
         self._folder, self._node_id, self._timeout_s = folder, node_id, max(1.0, timeout_s)
         self._without_volume = without_volume
         self._error: Exception | None = None

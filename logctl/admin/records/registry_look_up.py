@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from contextvars import copy_context
 from typing import TYPE_CHECKING
 
 from logctl.client.deadline import Deadline
@@ -39,7 +40,7 @@ def look_up[Answer](
         except (LogctlError, OSError) as error:
             results.append((None, error.message if isinstance(error, LogctlError) else str(error)))
 
-    thread = threading.Thread(target=run, name="schema registry look-up", daemon=True)
+    thread = threading.Thread(target=run, name="schema registry look-up", daemon=True, context=copy_context())
     thread.start()
     thread.join(wait_s)
     return results[0] if results else (None, "the schema registry did not answer in time")

@@ -24,6 +24,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import suppress
+from contextvars import copy_context
 from functools import cache, partial
 from pathlib import Path
 from types import MappingProxyType
@@ -275,7 +276,7 @@ class RemoteNodes:
         left = len(tasks)
         self._running.add(work)
         for _ in range(min(self._at_once, left)):
-            threading.Thread(target=work.loop, name="logctl-remote", daemon=True).start()
+            threading.Thread(target=work.loop, name="logctl-remote", daemon=True, context=copy_context()).start()
         try:
             while left:
                 if self._cancelled.is_set():

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
+from contextvars import copy_context
 from typing import Any
 
 from logctl.client.connection.client import serve
@@ -24,7 +25,7 @@ class _Read(threading.Thread):
     """A read in its thread. `links` and `wait_s`: what the read waits for between its turns."""
 
     def __init__(self, read: Callable[[], Any]) -> None:
-        super().__init__(name="read", daemon=True)
+        super().__init__(name="read", daemon=True, context=copy_context())
         self.links: Sequence[Link] = ()
         self.wait_s = 0.0
         self.is_done = False

@@ -248,7 +248,7 @@ def test_a_user_with_few_rights_is_told_which_guarantee_remains(site, node, monk
     assert f"Write on topic {target}" in site(f"record copy {words} -y", 8).err
     site(f"{grant} write --topic {target}")
     assert "Read on group mine" in site(f"record copy {words} --group mine -y", 8).err
-    warning, unchecked = site.preview(words)["warnings"]
+    unchecked, warning = site.preview(words)["warnings"]
     assert all(part in warning for part in ("may repeat", "transactional ids", "groups"))
     assert "DescribeConfigs" in unchecked
     site(f"record copy {words} --to 2 -y")

@@ -192,9 +192,9 @@ def test_ctrl_c_reports_what_was_done_and_how_to_resume(shell: Shell, name: str)
     assert interrupted.err == (
         "interrupted: 0 of 1 change done and verified\n"
         f"  not changed by the interrupted command, or outcome unknown (request not answered yet): topic {name}\n"
-        f"hint: continue the unfinished change with `logctl audit resume {plan['name']}`, "
+        f"hint: continue the unfinished change with `logctl audit resume {plan['name']} -b {shell.address}`, "
         "or undo the completed steps with "
-        f"`logctl audit undo {plan['name']}`\n"
+        f"`logctl audit undo {plan['name']} -b {shell.address}`\n"
     )
     shell("audit", "resume", plan["name"])
     assert shell.states() == ["done"]
@@ -239,9 +239,9 @@ def test_a_plan_of_another_command_is_refused(shell: Shell, name: str) -> None:
     path = planned(shell, "topic", "create", name)
     refused = shell("topic", "delete", "--plan", str(path), "-y", code=2)
     assert refused.err == (
-        f"error: {path} is not a plan for `logctl topic delete`: the plan would create topic {name} with the default "
+        f"error: {path} is not a plan for `topic delete`: the plan would create topic {name} with the default "
         f"number of partitions and the default replication factor\n"
-        f"hint: run the plan with `logctl topic create --plan {path}`\n"
+        f"hint: run the plan with `logctl topic create --plan {path} -b {shell.address}`\n"
     )
     assert shell.states() == []
 

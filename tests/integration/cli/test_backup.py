@@ -166,7 +166,7 @@ def test_a_log_with_another_last_batch_is_saved_anew(site):
 
 def test_a_compacted_topic_is_fetched_anew_when_a_tombstone_may_have_expired(site):
     settings = "cleanup.policy=compact delete.retention.ms=1 message.timestamp.type=LogAppendTime"
-    site.run(f"config set --topic {site.topic} {settings} -y")
+    site.run(f"config set --topic {site.topic} {settings} -y --allow keyless-records")
     site.save()
     site.produce("d", "--key k")
     site.save()

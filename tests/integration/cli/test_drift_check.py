@@ -68,7 +68,7 @@ def test_access_that_was_changed_added_and_deleted(job, tmp_path):
         quotas=[{"user": name, "limits": {"producer_byte_rate": 1000}} for name in ("a1", "a2")],
         users=[{"name": name, "password": password, "iterations": 8192} for name in ("a1", "a2")],
     )
-    assert "`logctl state plan`" in job("state", "plan", path, "--fail-on-drift", code=1).err
+    assert "`logctl state plan -b" in job("state", "plan", path, "--fail-on-drift", code=1).err
     first = job("state", "apply", path, "--on-drift", "keep", "-y")
     assert re.search("so this plan creates .*User:a1 read.*user a2", " ".join((first.out + first.err).split()))
     job("acl", "revoke", "--principal", "User:a1", "--topic", "x", "--operation", "read", "-y")

@@ -49,7 +49,7 @@ def before_the_commits(monkeypatch, act):
 
 @pytest.mark.parametrize(("options", "offset"), [((), 0), (("--start-groups", "none"), NO_OFFSET)])
 def test_a_group_without_members_starts_at_zero_by_default(logctl, topic, consumer, options, offset):
-    named, remapped = grow(logctl, topic, *options, "--dry-run")["consequences"]
+    remapped, named = grow(logctl, topic, *options, "--dry-run")["consequences"]
     assert remapped["kind"] == "keys-remapped"
     assert named["fields"]["groups"] == [topic]
     grow(logctl, topic, *options)

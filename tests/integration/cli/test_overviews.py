@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 from confluent_kafka import Consumer
-from support.allowances import FIRST_ACL
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.clients.committed import Committed
 from support.clusters.node import running_node
 from support.fixtures.cli import make_topic, run_in_process
@@ -120,7 +120,7 @@ def test_another_spelling_of_an_option_replaces_its_default(tmp_path):
             "prefixed",
         )
         for verb, count in (("create", 2), ("delete", 0)):
-            assert logctl("acl", verb, *rule, "-y").code == 0
+            assert logctl("acl", verb, *rule, "-y", FIRST_ACL, LAST_ACL).code == 0
             assert len(rows(logctl("acl", "list", "--pattern", "prefixed", "--no-headers"))) == count
 
 

@@ -60,7 +60,7 @@ def test_tombstones_reach_every_partition_that_holds_the_key(
 ) -> None:
     make_topic(logctl, name, "--partitions", "3", "--config", "cleanup.policy=compact")
     write(bootstrap, name, [*KEYS, "kept"])
-    assert logctl("topic", "alter", name, "--partitions", "7", "-y").code == 0
+    assert logctl("topic", "alter", name, "--partitions", "7", "-y", "--allow", "keys-split").code == 0
     write(bootstrap, name, KEYS)
     values = places(logctl, name, "--key", "user*")
     assert len(values) > len(KEYS)

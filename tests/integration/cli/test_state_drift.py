@@ -61,7 +61,7 @@ def hotfix(bob, topic, retention):
 def test_a_revert_that_deletes_records_is_refused_until_the_hotfixes_are_undone(bob, job):
     state(job, "hot", "3d")
     first, second = hotfix(bob, "hot", "20d"), hotfix(bob, "hot", "30d")
-    plan = state(job, "hot", "3d", "plan", "-o", "json").out
+    plan = state(job, "hot", "3d", "plan", "-o", "json", code=5).out
     assert [change["id"] for change in json.loads(plan)["consequences"][0]["fields"]["changes"]] == [second]
     job("state", "apply", "--plan", "-", "-y", stdin=plan.encode(), code=5)
     state(job, "hot", "3d", "apply", "--confirm", "hot", code=5)
@@ -287,7 +287,7 @@ def test_a_piped_plan_is_complete_and_sets_edits_apart(bob, job):
     assert lines[-1] == "30 additions, 1 change, 0 deletions, 1 drift reverted"
 
 
-def test_only_decisions_are_warnings_and_the_worst_is_first(bob, job, monkeypatch):
+def test_only_decisions_are_warnings(bob, job, monkeypatch):
     monkeypatch.setenv("PASSWORD", "secret")
     users = [{"name": name, "password": "env:PASSWORD"} for name in ("w.first", "w.second")]
     acls = [{"preset": "producer", "principal": "User:w.second", "topic": "w.own"}]
@@ -297,8 +297,7 @@ def test_only_decisions_are_warnings_and_the_worst_is_first(bob, job, monkeypatc
     assert ("warning" in applied, "w.first were not compared" in applied) == (False, True)
     bob("topic", "create", "w.stray")
     warnings = re.findall("warning: (.*)", state(job, "w.own", "1d", **sections).err)
-    assert ["deletes records" in text for text in warnings] == [True, False, False, False]
-    assert ["no longer declared" in text for text in warnings] == [False, True, True, False]
+    assert ["no longer declared" in text for text in warnings] == [True, True, False]
 
 
 def test_delete_spares_a_topic_that_has_moved_to_another_owner(job):

@@ -10,6 +10,7 @@ import pytest
 from confluent_kafka import admin
 from integration.cli.test_services_state import registry, worker  # noqa: F401
 from integration.cli.test_state_drift import SETTINGS, address, bob, commands, job, newest  # noqa: F401
+from support.allowances import FIRST_ACL, LAST_ACL
 from support.clients.librdkafka import SILENCE
 from support.clusters.local_cluster import several_up
 from support.drift_story import result
@@ -190,7 +191,7 @@ def test_a_dropped_topic_that_the_job_cannot_see_is_named_and_stays_recorded(tmp
     (tmp_path / "node").mkdir()
     with several_up(tmp_path / "node", settings, 1) as address:
         job = Operator(address, tmp_path / "job")
-        hiding = "--principal", "User:other", "--operation", "read", "--topic", "hidden", "-y"
+        hiding = "--principal", "User:other", "--operation", "read", "--topic", "hidden", "-y", FIRST_ACL, LAST_ACL
         job("state", "apply", write(file, "shop", ["seen", "hidden"], **scope), "-y")
         job("acl", "grant", *hiding)
         done = job("state", "apply", write(file, "shop", ["seen"], **scope), "-y")

@@ -197,7 +197,7 @@ def test_a_playbook_step_on_a_topic_that_an_earlier_step_creates_has_consequence
     done = logctl("playbook", "plan", str(path), "-o", "json")
     assert done.code == 0, done.err
     kinds = [[entry["kind"] for entry in step["consequences"]] for step in json.loads(done.out)["steps"]]
-    assert kinds == [["topic-created"], ["write-tolerance"], ["topic-created", "records-deleted"]]
+    assert kinds == [["topic-created"], ["write-tolerance"], ["records-deleted", "topic-created"]]
     assert "! Step 2" in done.err
 
 

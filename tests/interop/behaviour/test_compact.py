@@ -80,7 +80,7 @@ def test_settings_are_put_back_after_a_trigger_was_killed(logctl: Logctl, fresh:
     assert own_settings(logctl, name) == {**OWN, "min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
     logctl("config", "set", "--topic", name, "segment.ms=20000")
     restored = logctl("compact", "restore", name, "-y")
-    kept = f"segment.ms of topic {name} changed after `logctl compact trigger` ran; the new value is kept"
+    kept = f"segment.ms of topic {name} changed after `compact trigger` ran; the new value is kept"
     assert kept in restored.err
     assert own_settings(logctl, name) == {**OWN, "segment.ms": "20000"}
     again = logctl("compact", "restore", name, "-y")

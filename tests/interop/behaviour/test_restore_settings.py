@@ -59,7 +59,7 @@ class Site:
                     )
             assert not producer.flush(PATIENCE_S)
         if later:
-            self(f"config set --topic @ {later} -y")
+            self(f"config set --topic @ {later} -y --allow batches-refused,keyless-records")
         self.saved = self.state()
         self(self.save)
         self("topic delete @ -y")

@@ -15,7 +15,10 @@ pytestmark = only("ours", "apache")
 
 
 def consequences(logctl, *words):
-    return {entry["kind"]: entry for entry in logctl(*words, "--dry-run", "-o", "json").json.get("consequences", ())}
+    plan = logctl(
+        *words, "--dry-run", "-o", "json", "--allow", "batches-refused,keyless-records,quota-below-batch"
+    ).json
+    return {entry["kind"]: entry for entry in plan.get("consequences", ())}
 
 
 def write(cluster, topic, keys, value="v", age_ms=0):
@@ -38,7 +41,8 @@ def test_a_size_limit_is_compared_with_the_largest_recent_batch(logctl, fresh, c
     batch_bytes = consequences(logctl, *change, "max.message.bytes=1KiB")["batches-refused"]["fields"]["batch_bytes"]
     assert "refused" not in logctl(*change, f"max.message.bytes={batch_bytes}", "-y").err
     assert write(cluster, name, "a", "v" * 5000) == []
-    assert "refused" in logctl(*change, f"max.message.bytes={batch_bytes - 1}", "-y").err
+    assert "batches-refused" in logctl(*change, f"max.message.bytes={batch_bytes - 1}", "-y", code=5).err
+    logctl(*change, f"max.message.bytes={batch_bytes - 1}", "-y", "--allow", "batches-refused")
     wait_until(lambda: write(cluster, name, "a", "v" * 5000) == [KafkaError.MSG_SIZE_TOO_LARGE], "the refusal")
 
 

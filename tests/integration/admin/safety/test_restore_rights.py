@@ -94,7 +94,7 @@ def test_a_restore_does_not_end_while_temporary_acls_stay(node, ann, sees_acls):
     finally:
         if sees_acls:
             administer(f"acl revoke {LAST_ACL} {sight}")
-    administer(re.findall("`logctl (acl revoke [^`]+)`", refusal)[0] if sees_acls else f"acl revoke {denials}")
+    administer(re.findall("`logctl (acl revoke [^`]+) -C ann", refusal)[0] if sees_acls else f"acl revoke {denials}")
     ann(f"backup restore --topic {name} --give-up -y")
     ann(f"record produce {name}")
 

@@ -128,7 +128,7 @@ def test_a_job_without_edits_removes_the_throttle_that_a_colleagues_move_has_lef
 def test_an_abandoned_move_is_named_by_its_id_and_before_its_throttle(team):
     ann, bob = team
     plan_id = abandoned_move(ann, "left", "reassign move left --to 2 --throttle 1MiB -y")
-    assert f"`logctl audit resume {plan_id}`" in bob("reassign", "status", code=6).out
+    assert f"`logctl audit resume {plan_id} -b" in bob("reassign", "status", code=6).out
     [health] = bob.json("cluster", "health", code=None)["clusters"]
     assert [cause["kind"] for cause in health["causes"]][:2] == ["change-abandoned", "throttle-left"]
     bob("audit", "resume", plan_id, "-y")
@@ -149,7 +149,7 @@ def test_an_abandoned_move_that_still_copies_is_named_and_previewed_at_its_prese
         assert " at 30.0 KiB/s" in operator("audit", "resume", plan_id, "--dry-run").out
     bob("reassign", "throttle", "set", "1GiB", "-y")
     wait_until(lambda: ": done" in bob("reassign", "status", code=None).out, "the end of the copy")
-    assert f"`logctl audit resume {plan_id}`" in bob("reassign", "status").out
+    assert f"`logctl audit resume {plan_id} -b" in bob("reassign", "status").out
     bob("audit", "resume", plan_id, "-y")
 
 

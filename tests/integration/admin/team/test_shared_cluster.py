@@ -98,7 +98,7 @@ def test_a_denied_plan_names_all_missing_rights(site, tmp_path):
     site.admin("acl grant --principal User:shop --operation read --topic read.only -y")
     quotas = [{"user": "web", "limits": {"producer_byte_rate": 1024}}]
     file = write(tmp_path / "all.yaml", "all", {"read.only": DAYS_90, "shop.new": {}}, ["web"], quotas=quotas)
-    commands = re.findall(r"`logctl (acl grant .*?)`", text(site.owner(f"state plan {file} -C shop", code=8)))
+    commands = re.findall(r"`logctl (acl grant .*?) -C shop", text(site.owner(f"state plan {file} -C shop", code=8)))
     assert len(commands) == 4
     for command in commands:
         site.admin(f"{command} -y")

@@ -9,6 +9,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import suppress
+from contextvars import copy_context
 from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, Final, NamedTuple
@@ -72,7 +73,7 @@ def run_streamed(
         finally:
             requests.put(None)
 
-    worker = threading.Thread(target=execute, name="sql-adhoc", daemon=True)
+    worker = threading.Thread(target=execute, name="sql-adhoc", daemon=True, context=copy_context())
     worker.start()
     try:
         _serve(requests, on_turn)
