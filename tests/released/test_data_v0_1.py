@@ -24,7 +24,10 @@ ONE, THREE = "127.0.0.1:9590", "127.0.0.1:9591"
 PATTERN: Final = "names are taken literally; a pattern needs --matching, so that nothing is deleted by mistake"
 ASKED: Final = "what cannot be taken back is asked about wherever it is done; -y goes ahead"
 UNKNOWN: Final = "a name that does not exist is reported, where nothing was found and nothing was said"
+GUARDED: Final = "a context's guard also applies with -b, and asks before the cluster can refuse"
 CORRECTED: Final = {
+    "config set --topic gzip no.such.setting=1": (5, GUARDED),
+    "topic create new --replication-factor 3": (5, GUARDED),
     "topic create new --exit-code": (2, "without --dry-run it made the change that it was to look for"),
     "topic delete gz* --dry-run": (2, PATTERN),
     "group delete mov* --dry-run": (1, PATTERN),

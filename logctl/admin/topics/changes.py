@@ -266,7 +266,7 @@ class DeleteTopics(NamedTuple):
             steps=tuple(_deletion(topic) for topic in present),
             notes=(*(f"topic {name} does not exist" for name in absent), *matched.notes),
             consequences=(*matched.consequences, *(_internal(topic.name) for topic in present if topic.internal)),
-            allowed=frozenset([INTERNAL_TOPIC] if self.internal else ()),
+            allowed=frozenset([INTERNAL_TOPIC, "service-state"] if self.internal else ()),
             wants=SnapshotRequest(tuple(topic.name for topic in present)),
         )
 

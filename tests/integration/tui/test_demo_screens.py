@@ -60,10 +60,13 @@ def review(dash, effect):
     dash.press("enter")
 
 
-def confirm(dash):
+def confirm(dash, harm=""):
     dash.wait_for("y go ahead")
     assert " -b " in dash.app.jobs[-1].command  # which `c` copies
     dash.press("y")
+    if harm:
+        dash.wait_for(f"Allow {harm}?")
+        dash.press("a")
     dash.wait_for(": done")
     dash.press("enter")
 
@@ -93,7 +96,7 @@ def test_each_duty_succeeds_with_its_defaults():
         go(dash, "quotas")
         dash.burst("n", *"zoe", "tab", "tab", *"1MiB")
         review(dash, "producer_byte_rate")
-        confirm(dash)
+        confirm(dash, "quota-without-logins")
         on_row(dash, "user=zoe")
 
         go(dash, "topics", "orders")

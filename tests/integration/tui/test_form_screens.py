@@ -9,6 +9,7 @@ import sys
 import threading
 
 import pytest
+from support.allowances import NO_LOGINS
 from support.clients.committed import Committed
 from support.clusters.node import running_node
 from support.command_runner import run_command
@@ -93,6 +94,9 @@ def test_a_duty_takes_at_most_15_keys_from_the_overview(node, run, opening, type
                 dash.wait_for(effect if key == "enter" else "y go ahead")
             dash.press(key)
             before = key
+        if listed[0] == "quota":
+            dash.wait_for("Allow quota-without-logins?")
+            dash.press("a")
         dash.wait_for(": done")
     [row] = [line for line in run(listed[0], "list").out.splitlines() if "alice" in line]
     assert listed[1] in row
@@ -141,7 +145,7 @@ def test_the_shown_command_has_the_plan_of_the_form(node, run, name, given):
         steps = task.maker(arguments, "")(session).plan.document()["steps"]
     words = shell_words.split(cluster.command_line(task.command_line(arguments)))[1:]
     verb = len(name.split())
-    pasted = run_command(*words[:verb], "--dry-run", "-o", "json", *words[verb:])
+    pasted = run_command(*words[:verb], "--dry-run", "-o", "json", NO_LOGINS, *words[verb:])
     assert pasted.code == 0, pasted.err
     assert pasted.json["steps"] == steps != []
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 import pytest
+from support.allowances import ANY_ACL
 from support.clients.filled_topics import fill
 from support.clusters.engine_matrix import OUR_SETTINGS
 from support.clusters.node import running_node
@@ -34,7 +35,7 @@ def node(tmp_path_factory):
             fill(running.address, topic, [], cleanup_policy="compact")
         fill(running.address, "secret", [(b"key", b"value")])
         for line in SETUP:
-            done = run_command(*line.split(), "-y", "-b", running.address)
+            done = run_command(*line.split(), "-y", ANY_ACL, "-b", running.address)
             assert done.code == 0, done.err
         yield running
 

@@ -145,7 +145,7 @@ def test_an_abandoned_move_that_still_copies_is_named_and_previewed_at_its_prese
     for operator in team:
         status = operator("reassign", "verify", plan_id, code=6).out
         assert ": moving" in status
-        assert f"`logctl audit resume {plan_id}`" in status
+        assert f"`logctl audit resume {plan_id} -b" in status
         assert " at 30.0 KiB/s" in operator("audit", "resume", plan_id, "--dry-run").out
     bob("reassign", "throttle", "set", "1GiB", "-y")
     wait_until(lambda: ": done" in bob("reassign", "status", code=None).out, "the end of the copy")

@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from typing import Any
 
 import pytest
+from support.allowances import ANY_ACL
 from support.clusters.mirrors import NODE_SETTINGS, PATIENCE_S, ClusterPair, MirrorSide
 from support.clusters.node import Node
 from support.ports import free_port
@@ -47,7 +48,7 @@ def pair(sides: list[MirrorSide]) -> ClusterPair:
 
 
 def acl(side: MirrorSide, line: str) -> None:
-    side.logctl("acl", *line.split(), "--yes")
+    side.logctl("acl", *line.split(), "--yes", ANY_ACL)
 
 
 def define(pair: ClusterPair, name: str, **fields: Any) -> MirrorDefinition:

@@ -197,7 +197,7 @@ def test_a_new_mirror_refuses_a_state_topic_with_other_records(pair: ClusterPair
     pair.source.create(suffix)
     assert topic in pair.run_once(*only(suffix), code=2).err
     assert len(pair.target.records(topic)[0]) == 1
-    pair.target.logctl("topic", "delete", topic, "-y")
+    pair.target.logctl("topic", "delete", topic, "-y", "--allow", "service-state")
 
 
 def test_a_tiered_topic_is_counted_and_copied_with_its_remote_records(pair: ClusterPair, bucket: Path) -> None:

@@ -177,7 +177,7 @@ def test_a_lost_changelog_stops_a_takeover_and_is_written_again_from_the_local_s
         case.send(case.s, "a")
         case.read(run, 2)
     if damage == "deleted":
-        case.topics.logctl("topic", "delete", topic, "--confirm", topic)
+        case.topics.logctl("topic", "delete", topic, "--confirm", topic, "--allow", "service-state")
     elif damage == "trimmed":
         case.topics.admin.delete_before(topic, 0, 1)
     problem = case.problem("other")
@@ -263,7 +263,7 @@ def test_a_query_that_does_not_run_keeps_its_changelog_or_warns(case_of, monkeyp
     with case.worker("other", is_paused=state == "paused") as worker:
         wait_until(lambda: worker.status.is_state_saved and worker.status.state == state, "a check", PATIENCE_S)
         shutil.rmtree(case.folder / case.worker_folder("other"), ignore_errors=True)  # a failed query has restored it
-        case.topics.logctl("topic", "delete", topic, "--confirm", topic)
+        case.topics.logctl("topic", "delete", topic, "--confirm", topic, "--allow", "service-state")
         wait_until(lambda: topic in (worker.status.changelog_problem or ""), "a warning", PATIENCE_S)
         assert worker.status.is_state_saved is False
     with case.worker("one", is_paused=state == "paused") as worker:
@@ -490,7 +490,7 @@ def test_a_deleted_topic_is_waited_for_and_not_accepted_when_it_is_created_again
     topic = case.s if role == "input" else case.sink
     with case.run() as run:
         case.send(case.s, "a=1")
-        case.topics.logctl("topic", "delete", topic, "--confirm", topic)
+        case.topics.logctl("topic", "delete", topic, "--confirm", topic, "--allow", "service-state")
         with pytest.raises(LogctlError, match=f"the query's {role} topic {topic} does not exist"):
             case.read(run, 1)
     assert not case.problem().is_final

@@ -193,7 +193,7 @@ def test_a_statement_that_was_interrupted_after_its_topic_is_resumed(operator, m
         patch.setattr(definition_actions, "update_definitions", interrupt)
         stopped = operator.run("query", "apply", f"{ORDERS}; {TOTALS}", code=130)
     assert (operator.topics(), operator.definitions().relations) == ({"orders", "TOTALS"}, {})
-    operator.run("audit", "resume", stopped.err.partition("audit resume ")[2].partition("`")[0])
+    operator.run("audit", "resume", stopped.err.partition("audit resume ")[2].split()[0])
     assert operator.query("TOTALS").statement == TOTALS
 
 

@@ -67,7 +67,7 @@ def test_an_interrupted_replacement_is_finished(operator, monkeypatch, is_resume
         patch.setattr(result_deletion, "trim", interrupt)
         stopped = operator.sql(script(WITHOUT_TEST), "-y", code=130)
     assert operator.definitions().queries == {}
-    resume = "audit", "resume", stopped.err.partition("audit resume ")[2].partition("`")[0]
+    resume = "audit", "resume", stopped.err.partition("audit resume ")[2].split()[0]
     operator.run(*(resume if is_resumed else ("sql", script(WITHOUT_TEST))), "-y")
     assert (operator.query("TOTALS").statement, values(operator, "TOTALS")) == (script(WITHOUT_TEST), [])
 
