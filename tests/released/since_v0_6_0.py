@@ -34,7 +34,8 @@ def hotfixed_topics(cluster):
 
     def is_reverted(name):
         state = {"owner": "shop", "topics": [{"name": name, "partitions": 1, "configs": {"retention.ms": "3d"}}]}
-        plan = json.loads(cluster("state", "plan", "-", "-o", "json", stdin=json.dumps(state).encode()))
+        line = "state", "plan", "-", "-o", "json", "--allow", "hotfix-reverted"
+        plan = json.loads(cluster(*line, stdin=json.dumps(state).encode()))
         return any("changes" in consequence["fields"] for consequence in plan["consequences"])
 
     return list(filter(is_reverted, ("adopted", "hotfixed")))

@@ -108,7 +108,8 @@ def _plan(recovery: Recovery, arguments: RecoveryArguments) -> Plan:
     )
     sentence = "; ".join(_step_text(recovery, node) for node in pending)
     step = Step(recover.name, sentence, arguments, Risk.DESTRUCTIVE)
-    warnings = tuple(_warnings(recovery, is_moved=arguments["port"] is not None))
+    names_log = arguments["metadata_log"] is not None
+    warnings = tuple(_warnings(recovery, is_moved=arguments["port"] is not None, names_log=names_log))
     return Plan(
         title,
         changes,
@@ -159,7 +160,7 @@ def _summary(recovery: Recovery) -> Iterator[str]:
             yield f"voter {voter.node_id} is stored at {', '.join(at.address for at in voter.addresses)}"
 
 
-def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[Consequence]:
+def _warnings(recovery: Recovery, *, is_moved: bool, names_log: bool) -> Iterator[Consequence]:
     from logctl.local.bundled.recovery import end_text
 
     source, survivor = recovery.source, recovery.survivor_id
@@ -190,7 +191,7 @@ def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[Consequence]:
             message = f"node {node.node_id} has a longer metadata log than the log that continues"
             if lost:
                 message += f"; these topics of node {node.node_id} are lost: {', '.join(lost)}"
-            if recovery.copy:  # the operator has named the log that continues
+            if names_log:
                 yield warning("recovery-loses", message, node=node.node_id, topics=lost)
             else:
                 advice = f"recover from the longer log, with --survivor {node.node_id}"

@@ -156,7 +156,7 @@ MetricsPort = Annotated[
 ]  # fmt: skip
 
 
-_Yes = Annotated[bool, typer.Option("-y", "--yes", help="Accept lost records, an open listener and new replicas.")]
+_Yes = Annotated[bool, typer.Option("-y", "--yes", help="Accept the losses and risks that are shown.")]
 _Confirm = Annotated[
     str | None,
     typer.Option(

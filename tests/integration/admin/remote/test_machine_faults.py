@@ -87,7 +87,7 @@ def test_a_lost_login_is_refused_and_can_be_repaired(site: SshSite) -> None:
     wait_until(lambda: run_command("topic", "list").code == 8, "the refusal of the login", 60)
     assert "were not compared" in ends(4, "node", "diff", "--exit-code").err
     undone = ends(0, "audit", "undo", "last", "-y")
-    assert "until `logctl node restart k1`" in undone.out + undone.err
+    assert "until `node restart k1`" in undone.out + undone.err
     hint = ends(8, "node", "restart", "k1", "--blocking", "-y").err.split("`")[-2].split()
     ends(0, *hint[1:4], "-y", *hint[4:])
     wait_until(lambda: run_command("topic", "list").code == 0, "the login", 60)
