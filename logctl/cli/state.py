@@ -194,6 +194,7 @@ def plan_command(
     Example:
       logctl state plan kafka/ --prune --exit-code
     """
+    from logctl.admin.changes.consequence_classes import allowed_kinds
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
     from logctl.common.collector import collector_paused
@@ -210,4 +211,4 @@ def plan_command(
         operation = operation.as_drift_check()
     flags = ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose, fails_on_drift=fail_on_drift)
     with collector_paused():
-        return change(session, operation, flags)
+        return change(session, operation, flags._replace(allowed=allowed_kinds(declared.get("allow") or ())))

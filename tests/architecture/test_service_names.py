@@ -28,8 +28,8 @@ ALLOWED = {
     "logctl/admin/records/record_view.py": {"registry"},
     # Released names of client properties, and prefixes of the properties of other clients.
     "logctl/admin/contexts/edits.py": {"connect.url", "schema.registry.url", "backup_store", "backup-store"},
-    # A service takes fewer flags than the commands that talk to it.
-    "logctl/admin/contexts/target.py": {"sql run"},
+    # The commands that lack flags for a cluster; test_advised_commands.py compares them with the shell.
+    "logctl/admin/contexts/target.py": {"connect plugin", "metrics setup", "mirror run", "sql run"},
     # A field of every context.
     "logctl/admin/contexts/context_file.py": {"backup_store"},
     "logctl/admin/contexts/property_names.py": {"schema.registry.basic.auth.user.info", "schema.registry.", "metrics."},

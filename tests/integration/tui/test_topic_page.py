@@ -89,7 +89,7 @@ def test_a_forbidden_topic_names_the_missing_right(node, topic, right):
 
 def test_a_deletion_is_previewed_for_a_user_who_sees_neither_size_nor_readers(node):
     deny = "acl grant --deny-principal User:ANONYMOUS --operation describe --cluster -y"
-    run_command(*deny.split(), "-b", node.address)  # cannot be verified, since that needs the denied right
+    run_command(*deny.split(), ANY_ACL, "-b", node.address)  # cannot be verified, since that needs the denied right
     done = run_command("topic", "delete", "secret", "--dry-run", "-b", node.address)
     assert done.code == 0
     impact = "has an unknown size (you lack permission), up to 1 record; no consumer group visible to you reads it"

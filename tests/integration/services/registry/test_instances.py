@@ -52,7 +52,7 @@ def create_topic(node: Node, topic: str, *configs: str, partitions: int = 1) -> 
 
 def change_topic(node: Node, *words: str) -> None:
     internal = ("--internal", "--confirm", words[1]) if words[0] == "delete" else ()
-    done = run_command("topic", *words, *internal, "-b", node.address, "--yes")
+    done = run_command("topic", *words, *internal, "-b", node.address, "--yes", "--allow=service-state")
     assert done.code == 0, done
 
 
@@ -304,7 +304,7 @@ def test_instances_apply_the_writers_level_and_share_its_status(node: Node, topi
         settles(lambda: other.client.get("/v1/logctl/status"), {"writable": True})
         writer.kill()
         assert f"{writer.url} did not report its status" in other.client.get("/v1/logctl/status")["cause"]
-        change_topic(node, "alter", topic, "--partitions", "2", "--allow=service-state,keys-split")
+        change_topic(node, "alter", topic, "--partitions", "2", "--allow=keys-split")
         assert_refuses_writes(node, other, "has 2 partitions", "logctl schema export")
 
 
