@@ -49,13 +49,19 @@ class Command:
         self.cluster = on
 
     @property
+    def flags(self) -> Sequence[str]:
+        """The flags with which the command reaches its cluster."""
+        cluster = self.cluster or selected_cluster.get()
+        return cluster.flags_for(self.words) if cluster else ()
+
+    @property
     def line(self) -> str:
         """The line to paste into the operator's shell. The cluster's flags precede a `--`."""
         from logctl.common.system.shell_words import join
 
-        words, cluster = self.words, self.cluster or selected_cluster.get()
+        words = self.words
         end = words.index("--") if "--" in words else len(words)
-        line = join(["logctl", *words[:end], *(cluster.flags_for(words) if cluster else ()), *words[end:]])
+        line = join(["logctl", *words[:end], *self.flags, *words[end:]])
         # A shell would cut the name at the NUL, and the command would change another resource.
         has_nul = any("\0" in word for word in words)
         return f"# for reference only, do not run (a shell cannot pass a NUL byte): {line}" if has_nul else line

@@ -6,12 +6,14 @@ import shlex
 from functools import cache
 from pathlib import Path
 
+import pytest
 from support.command_parser import UNKNOWN, command_of, suggestion_fault, takes_cluster
 
 from logctl.admin.command_nesting import nested
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.playbooks.messages import with_commands
+from logctl.client.connection.turns import run_in_turns
 from logctl.common.advice import Command, advising
 
 PACKAGE = Path(__file__).parents[2] / "logctl"
@@ -138,3 +140,29 @@ def test_every_command_in_a_playbook_reaches_the_cluster():
     with advising(PROD):
         advised = [shlex.split(with_commands(text).strip("`"))[1:] for text in marked]
     assert [words for words in advised if takes_cluster(words) and "prod" not in words] == []
+
+
+@pytest.mark.parametrize(
+    ("written", "advised"),
+    [
+        ("topic list ~/a 'b c' *", "topic list ~/a 'b c' * -C prod"),
+        ("group lag -- -g", "group lag -C prod -- -g"),
+        ("topic list -C other", None),
+        ("topic list | wc", None),
+        ("topic list 'open", None),
+        ("context list", None),
+    ],
+)
+def test_a_playbooks_message_gets_only_the_flags(written, advised):
+    with advising(ClusterTarget(context="prod")):
+        assert with_commands(f"see `logctl {written}`") == f"see `logctl {advised or written}`"
+
+
+def test_a_value_is_one_word_whatever_it_holds():
+    name, options = "a 'b' $c", ["--topic", "t u"]
+    assert shlex.split(Command(t"group reset {name} {options} {[]} x={name}").line)[3:] == [name, *options, f"x={name}"]
+
+
+def test_reads_in_turns_advise_for_the_callers_cluster():
+    with advising(ClusterTarget(context="prod")):
+        assert run_in_turns([lambda: Command("topic list").flags] * 2) == [["-C", "prod"]] * 2

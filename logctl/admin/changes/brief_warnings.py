@@ -15,7 +15,7 @@ _PLURALS: Final = {
         "groups {names} have no members, but clients have kept committing: their next commits overwrite this change, "
         "so stop those clients first",
     ),
-    "topic-written": ("topic", "topics {names} were written recently; {effect}"),
+    "topic-written": ("topic", "topics {names} were written recently; a producer that still runs {effect}"),
 }
 """By kind of consequence: the field with the resource's name, and the message for several resources."""
 
@@ -38,7 +38,7 @@ def merged_by_kind(consequences: Iterable[Consequence]) -> list[Consequence]:
         elif len(entries) > 1:
             field, plural = _PLURALS[first.kind]
             names = join_names((entry.fields[field] for entry in entries), _NAMES_SHOWN)
-            first = first._replace(message=plural.format(names=names, effect=first.message.partition("; ")[2]))
+            first = first._replace(message=plural.format(names=names, **first.fields))
         merged.append(first)
     return merged
 

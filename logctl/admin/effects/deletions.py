@@ -120,8 +120,9 @@ def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:
     auto_create = creates_topics(session.cluster, session.deadline) if written else None
     for topic, writes in sorted(written.items()):
         age = duration_text(max(1000, now_ms() - writes.last_ms))
-        message = f"topic {topic} was written {age} ago; a producer that still runs {_WRITER_EFFECTS[auto_create]}"
-        yield warning("topic-written", message, topic=topic, auto_create=auto_create, **writes._asdict())
+        effect = _WRITER_EFFECTS[auto_create]
+        message = f"topic {topic} was written {age} ago; a producer that still runs {effect}"
+        yield warning("topic-written", message, topic=topic, auto_create=auto_create, effect=effect, **writes._asdict())
 
 
 def trimmed_log_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:

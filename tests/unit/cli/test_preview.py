@@ -172,12 +172,12 @@ def test_the_result_of_a_wide_reset_is_true_of_all_partitions() -> None:
 def test_a_deletion_of_several_resources_repeats_neither_steps_nor_warnings() -> None:
     consequences = (
         *(note("topic-deleted", f"topic {name} holds 0 B") for name in "ab"),
-        *(warning("topic-written", f"{name} was written; a producer fails", topic=name) for name in "ab"),
+        *(warning("topic-written", f"{name} was written", topic=name, effect="fails") for name in "ab"),
         *(warning("still-committing", name, group=name) for name in "gh"),
     )
     plan = Plan("delete 2 topics", steps=(step("delete a"), step("delete b")), consequences=consequences)
     written, committing = warning_sentences(plan)
-    assert written == "topics a, b were written recently; a producer fails"
+    assert written == "topics a, b were written recently; a producer that still runs fails"
     assert committing.startswith("groups g, h have no members")
     assert len(preview(plan).consequences) == 4
     assert [line.text for line in preview(plan).steps] == ["delete these 2 topics and every record in them"]

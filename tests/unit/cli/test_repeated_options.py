@@ -89,6 +89,7 @@ def fault_of(outcome, flags, may_keep_last):
     return None if is_warned == QUIET.isdisjoint(flags) else f"warns wrongly: {outcome.err!r}"
 
 
+@pytest.mark.slow
 def test_every_repeated_option_adds_up_or_is_refused_or_warns(parse):
     faults, count = {}, 0
     for command in (*commands(), *replaced_commands()):
@@ -116,6 +117,7 @@ def test_a_switch_with_its_opposite_warns(parse):
         assert outcome.err == f"warning: both {on} and {off} were given; the last one counts: {off}\n"
 
 
+@pytest.mark.slow
 def test_every_repeated_option_of_another_tool_follows_the_law(parse):
     faults, count = {}, 0
     for (*words, flag), meaning in KNOWN_WORDS.items():

@@ -52,7 +52,7 @@ def test_the_missing_rights_of_a_moved_group_are_named_before_any_change(cluster
     refusal = cluster.play("move-group-to-topic", "--approve", **move, code=1)
     assert ("new" in cluster.metadata().topics, cluster.committed("movers")) == (False, {("old", 0): 0})
     assert follow_hints(cluster, refusal) == [
-        "acl grant --principal 'User:reader' --host '*' --operation read --topic new"
+        "acl grant --principal 'User:reader' --host '*' --operation read --topic new -C untidy"
     ]
     cluster.play("move-group-to-topic", "--approve", **move)
     assert cluster.committed("movers") == {("new", 0): 0}
