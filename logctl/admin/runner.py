@@ -415,7 +415,8 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
     from logctl.admin.journal.review import claimed_plan, refuse_inconsistent_plan, with_claimed_author
 
     if not record.is_foreign:
-        run, snapshot = _journalled_run(session, with_claimed_author(record.plan(), record), record, origin)
+        plan = record.plan()._replace(undoes=record.undoes)  # the rest of an undo is judged as an undo
+        run, snapshot = _journalled_run(session, with_claimed_author(plan, record), record, origin)
         return _assessed(run, run.plan.wants, snapshot)
     with refuse_inconsistent_plan(record):
         claimed, _ = _journalled_run(session, claimed_plan(record), record, origin)

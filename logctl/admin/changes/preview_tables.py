@@ -43,7 +43,7 @@ def step_tables(plan: Plan) -> list[PreviewTable]:
 
 def deleted_groups(plan: Plan) -> PreviewTable:
     """Return a row for each group of a plan that only deletes groups, with the position that the group loses."""
-    lost = {entry.fields["group"]: entry.fields for entry in plan.consequences or () if entry.kind == "offsets-lost"}
+    lost = {entry.fields["group"]: entry.fields for entry in plan.consequences if entry.kind == "offsets-lost"}
     rows = []
     for resource, before, _ in plan.changes:
         state, fields = before or {}, lost.get(resource.name)

@@ -24,11 +24,6 @@ chain = _shell.chain
 print_lines = _shell.print_lines
 
 
-def from_stored(command: str) -> str:
-    """Translate a stored command for the operator's shell."""
-    return join(posix_shell.split(command))
-
-
 def configured_words(line: str) -> list[str]:
     """Split a setting that names a program with its arguments. On Windows, a backslash is part of a path and escapes
     nothing. Raises ValueError."""

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
+from support.allowances import NO_LOGINS
 from support.clusters.engine_matrix import APACHE3, MatrixCluster, only
 from support.command_runner import CommandResult, run_command
 
@@ -106,7 +107,7 @@ def test_lines_of_the_page_work_as_they_stand(
         if not before or "alice" in line or NEEDS_NEW_TOPIC.search(line) or CHANGES.search(before + line):
             prepare(cluster, line)
         before = line
-        done = run(line, cluster)
+        done = run(f"{line} {NO_LOGINS}" if line.startswith("logctl quota set --user") else line, cluster)
         expected = next((text for start, text in NOTHING_THERE.items() if line.startswith(f"logctl {start}")), None)
         if done.code != 0 and not (done.code == 1 and expected and expected in done.err):
             wrong.append(f"$ {line}   # exits with {done.code}\n{done.err}")

@@ -1,5 +1,6 @@
 """Runs changes, and checks the laws after every command."""
 
+import re
 from contextlib import suppress
 from enum import Enum
 from typing import NamedTuple
@@ -10,7 +11,9 @@ from support.change_laws.prediction import predict, resource_of, stated_facts
 from logctl.admin.changes.registry import changes
 from logctl.admin.changes.risk import Risk
 
-_USAGE_ERROR, _PARTLY_DONE, _DECLINED = 2, 4, 5
+_USAGE_ERROR, _PARTLY_DONE = 2, 4
+_OF_COLLEAGUES = "--allow fewer-replicas,quota-without-logins"
+"""A colleague inherits no allowed harm, and cannot know what the author's command asked for."""
 
 
 class Law(Enum):
@@ -73,9 +76,8 @@ class Judge:
         except Crash:
             law, plan_id = Law.RESUME, operator.plan_id
             finisher = operator if "--password" in line else operator.deputy
-            # A colleague cannot know that the lower replication factor was asked for.
-            allow = " --allow fewer-replicas" if "--replication-factor" in line else ""
-            result = self._run(finisher, f"audit resume {plan_id} -y{allow}")
+            allow = "" if finisher is operator else f"{_OF_COLLEAGUES} {' '.join(re.findall(r'--allow \S+', line))}"
+            result = self._run(finisher, f"audit resume {plan_id} -y {allow}")
             if result.code == _USAGE_ERROR and "--password" in line:  # the journal keeps no secrets
                 result = self._run(operator, f"{line} -y")
                 plan_id = operator.plan_id

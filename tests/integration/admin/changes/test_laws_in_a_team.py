@@ -44,7 +44,7 @@ def test_every_example(judge, operators):
 
 
 def test_a_refused_revert_changes_nothing(judge, operators):
-    for line in ("state apply state.yaml", "config set --topic orders retention.ms=60d"):
+    for line in ("state apply state.yaml --allow keys-split", "config set --topic orders retention.ms=60d"):
         judge.apply(operators[1], line, judge.preview(operators[1], line))
     assert judge.preview(operators[0], "state apply state.yaml --delete") is None
 

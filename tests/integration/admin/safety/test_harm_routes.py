@@ -8,6 +8,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from support.allowances import NO_LOGINS
 from support.change_laws.operator import Crash
 from support.change_laws.planted import plant_harm
 from support.dashboard import dashboard
@@ -105,6 +106,15 @@ def test_a_step_allows_its_own_kinds(logctl, plant, kinds):
     assert logctl.writes == []
     logctl(f"{playbook(logctl, kinds)} -y")
     assert allowed_in_journal(logctl) == kinds
+
+
+def test_the_rest_of_an_undo_is_refused_no_more_than_the_undo(logctl):
+    logctl(f"quota set --user @ producer_byte_rate=1MiB -y {NO_LOGINS}")
+    logctl("quota unset --user @ producer_byte_rate -y")
+    with pytest.raises(Crash):
+        logctl(f"audit undo {logctl.plan_id} -y", crash_after=1)
+    logctl(f"audit resume {logctl.plan_id} -y")
+    assert "AlterClientQuotas" in logctl.writes
 
 
 def test_an_undo_inherits_nothing(logctl, plant, kinds):

@@ -83,7 +83,9 @@ def active_alerts(prometheus):
 def check_queries_have_data(prometheus):
     """With a share group and a streams group, whose members stay as long as they send heartbeats."""
     logctl("topic create dlq.jobs --config errors.deadletterqueue.group.enable=true -C three")
-    logctl("config set --group jobs errors.deadletterqueue.topic.name=dlq.jobs -y -C three")
+    logctl(
+        "config set --group jobs errors.deadletterqueue.topic.name=dlq.jobs -y -C three --allow dead-letters-dropped"
+    )
     address = "{host}:{port}".format_map(logctl("node list -C three -o json").json["nodes"][0])
     with share_worker(address, "jobs", "orders") as worker, streams_member(address, "app", "orders") as beat:
 
