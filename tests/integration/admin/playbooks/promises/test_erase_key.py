@@ -56,7 +56,7 @@ def test_a_key_is_erased_only_when_the_stopped_and_the_slow_follower_are_repaire
     cluster.stop(3)
     cluster.await_fenced(3)
     assert "down" in cluster.run("compact", "status", "profiles").out
-    assert "the replica is down" in cluster.run("compact", "trigger", "profiles", "--dry-run").err
+    assert "the replica is down" in cluster.run("compact", "trigger", "profiles", "--dry-run", code=5).err
     assert "broker 3 may still hold the key" in erase(cluster, "profiles", code=4).err
     assert holders(cluster, "profiles") == ["node-3"]
     cluster.start(3)
