@@ -49,8 +49,9 @@ def before_the_commits(monkeypatch, act):
 
 @pytest.mark.parametrize(("options", "offset"), [((), 0), (("--start-groups", "none"), NO_OFFSET)])
 def test_a_group_without_members_starts_at_zero_by_default(logctl, topic, consumer, options, offset):
-    remapped, named = grow(logctl, topic, *options, "--dry-run")["consequences"]
-    assert remapped["kind"] == "keys-remapped"
+    consequences = grow(logctl, topic, *options, "--dry-run")["consequences"]
+    [named] = (entry for entry in consequences if entry["kind"] != "keys-remapped")
+    assert len(consequences) == 2
     assert named["fields"]["groups"] == [topic]
     grow(logctl, topic, *options)
     assert new_offset(consumer, topic) == offset
