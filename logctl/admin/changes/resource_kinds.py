@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.plugins import declarations, plugins
 
@@ -75,6 +75,8 @@ class ResourceKind(NamedTuple):
     field NAME. The wanted state may then never be seen, so `check_aim` judges a step that the cluster has accepted."""
     check_undo: Callable[[Sequence[Change], Snapshot, ClusterTarget], None] | None = None
     """Refuses the undo of changes of this kind, with better advice than the general check."""
+    undo_aims: Callable[[Plan], Mapping[str, Any]] | None = None
+    """Returns the aims of a plan's undo, if the undo has changes of this kind."""
     fit_undo: Callable[[Plan, Snapshot], Plan] | None = None
     """Corrects a new undo with changes of this kind, where the reversed states and steps do not suffice."""
     skipped: Callable[[Plan, Session], Mapping[Resource, Consequence]] | None = None

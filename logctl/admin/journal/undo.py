@@ -46,7 +46,6 @@ from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.unrecorded import unrecorded_settings
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.plugins import hooks
-from logctl.admin.topics.changes import undo_aims
 from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, PartialFailure, StalePlan, UsageError
 
@@ -207,10 +206,11 @@ class UndoPlan(NamedTuple):
             consequences=not_undone((*left_out, *unrecorded, *vanished_warnings(plan, snapshot))),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
-            aims=undo_aims(plan),
             undoes=self.record.plan_id,
         )
         for kind in dict.fromkeys(change.resource.kind for change in changes):
+            if undo_aims := resource_kind(kind).undo_aims:
+                undo = undo._replace(aims={**undo.aims, **undo_aims(plan)})
             if fit_undo := resource_kind(kind).fit_undo:
                 undo = fit_undo(undo, snapshot)
         return undo

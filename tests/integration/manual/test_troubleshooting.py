@@ -110,7 +110,7 @@ def killed_move(operator):
     command = shlex.split("logctl reassign move clicks:0 --to 1,3 --throttle 1KiB -y")
     with subprocess.Popen(command, env=operator.shell.environment) as move:
         try:
-            wait_until(lambda: "clicks" in operator._run("reassign status").out, "the move to begin")
+            wait_until(lambda: "ADDING" in operator._run("reassign status").out, "the cluster to accept the move")
         finally:
             move.kill()
     operator.check("audit show")
