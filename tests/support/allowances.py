@@ -1,5 +1,7 @@
 """The options with which a test's set-up makes a change that an operator would have to allow."""
 
+import re
+
 FIRST_ACL = "--allow=others-locked-out"
 LAST_ACL = "--allow=opened-to-everyone,access-open,access-kept-by-cluster"
 """These two are for clusters with allow.everyone.if.no.acl.found=true."""
@@ -9,3 +11,9 @@ ANY_ACL = (
     "access-kept,access-kept-by-cluster,access-open,access-withheld,super-user"
 )
 """For random ACLs."""
+
+
+def allowed_again(line):
+    """Return the options with which a colleague finishes the change of this line. A colleague inherits no allowed harm,
+    and cannot know what the author's command asked for."""
+    return " ".join(["--allow fewer-replicas,quota-without-logins", *re.findall(r"--allow \S+", line)])

@@ -1,10 +1,10 @@
 """Runs changes, and checks the laws after every command."""
 
-import re
 from contextlib import suppress
 from enum import Enum
 from typing import NamedTuple
 
+from support.allowances import allowed_again
 from support.change_laws.operator import Crash
 from support.change_laws.prediction import predict, resource_of, stated_facts
 
@@ -12,8 +12,6 @@ from logctl.admin.changes.registry import changes
 from logctl.admin.changes.risk import Risk
 
 _USAGE_ERROR, _PARTLY_DONE = 2, 4
-_OF_COLLEAGUES = "--allow fewer-replicas,quota-without-logins"
-"""A colleague inherits no allowed harm, and cannot know what the author's command asked for."""
 
 
 class Law(Enum):
@@ -76,7 +74,7 @@ class Judge:
         except Crash:
             law, plan_id = Law.RESUME, operator.plan_id
             finisher = operator if "--password" in line else operator.deputy
-            allow = "" if finisher is operator else f"{_OF_COLLEAGUES} {' '.join(re.findall(r'--allow \S+', line))}"
+            allow = "" if finisher is operator else allowed_again(line)
             result = self._run(finisher, f"audit resume {plan_id} -y {allow}")
             if result.code == _USAGE_ERROR and "--password" in line:  # the journal keeps no secrets
                 result = self._run(operator, f"{line} -y")

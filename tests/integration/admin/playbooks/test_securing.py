@@ -29,7 +29,7 @@ def cluster(tmp_path):
 def test_a_cluster_is_secured_without_a_client_error(cluster):
     address, data = cluster
     logctl("topic", "create", "orders", "--partitions", "3", "-b", address)
-    assert "run `logctl node secure allow` first" in logctl("node", "secure", "prefer", "--data", data, "-y", code=1)
+    assert "run `logctl node secure allow -b" in logctl("node", "secure", "prefer", "--data", data, "-y", code=1)
     with steady_load(address, "orders"):
         logctl("playbook", "run", "secure-running-cluster", "-p", f"data={data}", "-b", address, "-y")
     logctl("user", "create", "shop", "--password", "env:PASSWORD", "-C", "shop")

@@ -7,6 +7,7 @@ from random import Random
 from types import SimpleNamespace
 
 import pytest
+from support.allowances import allowed_again
 from support.change_laws.cluster import reset, three_nodes
 from support.change_laws.commands import EXAMPLES
 from support.change_laws.operator import Operator
@@ -107,8 +108,9 @@ def test_examples_are_taken_over_and_their_mutations_crash_no_reader(bootstrap, 
             entry = published(*turn({"event": "planned", "by": "ann@desk", "plan": plan | {"changes": changes}}))
             publish(bootstrap, [entry])
             forged += preview_mutations(bootstrap, [entry], Random(line))
-            assert effects(run(bob, f"audit resume {entry['id']} --dry-run -o json").json) == effects(plan), line
-            run(bob, f"audit resume {entry['id']} -y")
+            resume = f"audit resume {entry['id']} {allowed_again(line)}"
+            assert effects(run(bob, f"{resume} --dry-run -o json").json) == effects(plan), line
+            run(bob, f"{resume} -y")
             reader.read()
             written = map(json.loads, (tmp_path / "bob/state/logctl/journal.jsonl").read_text().splitlines())
             later = [published(other) for other in written if other["id"] == entry["id"]]

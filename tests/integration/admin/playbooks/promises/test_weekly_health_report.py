@@ -27,8 +27,8 @@ def test_a_dead_broker_gets_one_line_and_fails_the_run_on_request(new_untidy):
         [fault] = [line for line in faults if ": group " not in line and "volume" not in line]
         assert (fault.startswith("critical: broker 3: "), "Broker 2: " in report) == (True, True)
     assert "no leader" in cluster.run("compact", "status", "lonely").out
-    partly = cluster.play(
-        "compact-now", compacted="prices", close_segments="true", code=4
-    )  # only another topic has no leader
+    compaction = {"compacted": "prices", "close_segments": "true"}  # only another topic has no leader
+    assert "--allow replicas-uncompacted" in cluster.play("compact-now", code=5, **compaction).err
+    partly = cluster.play("compact-now", "--allow=replicas-uncompacted", **compaction)
     assert "topic prices is not compacted on broker 3" in partly.err
     assert len(cluster.records("prices")) == 200
