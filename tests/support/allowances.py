@@ -15,5 +15,8 @@ ANY_ACL = (
 
 def allowed_again(line):
     """Return the options with which a colleague finishes the change of this line. A colleague inherits no allowed harm,
-    and cannot know what the author's command asked for."""
-    return " ".join(["--allow fewer-replicas,quota-without-logins", *re.findall(r"--allow \S+", line)])
+    and the shared journal has only the steps, without the command that asked for them."""
+    options = re.findall(r"--allow \S+", line)
+    options += ["--allow fewer-replicas"] if "--replication-factor" in line else []
+    options += [NO_LOGINS] if line.startswith(("quota import", "state apply", "audit undo")) else []
+    return " ".join(options)

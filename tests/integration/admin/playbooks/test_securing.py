@@ -1,6 +1,7 @@
 """Three nodes get TLS, passwords and ACLs while clients work."""
 
 import os
+import re
 
 import pytest
 from support.clients.steady_load import steady_load
@@ -29,7 +30,8 @@ def cluster(tmp_path):
 def test_a_cluster_is_secured_without_a_client_error(cluster):
     address, data = cluster
     logctl("topic", "create", "orders", "--partitions", "3", "-b", address)
-    assert "run `logctl node secure allow -b" in logctl("node", "secure", "prefer", "--data", data, "-y", code=1)
+    refusal = logctl("node", "secure", "prefer", "--data", data, "-y", code=1)
+    assert re.search(r"run `logctl node secure allow -b \S+` first", refusal)
     with steady_load(address, "orders"):
         logctl("playbook", "run", "secure-running-cluster", "-p", f"data={data}", "-b", address, "-y")
     logctl("user", "create", "shop", "--password", "env:PASSWORD", "-C", "shop")

@@ -176,7 +176,8 @@ def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creatio
         supervised.start()
         wait_until(supervised.values, "the supervised consumer to read")
         supervised.stop()
-        assert run("topic delete orders prices -y --allow deleted-topic-exists").code == 0
+        allow = "" if creation == "manual" else "--allow deleted-topic-exists"  # the producers create the topics again
+        assert run(f"topic delete orders prices -y {allow}").code == 0
         if creation != "manual":
             producers.await_more(10)
 
