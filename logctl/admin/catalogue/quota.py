@@ -93,10 +93,11 @@ def explain_(session: Session, *, user: User = None, client: Client = None, ip: 
     Without --user, the user is ANONYMOUS, as for every unauthenticated client. Only logctl nodes report usage.
     """
     from logctl.admin.quotas.explanations import explain, names_of
-    from logctl.admin.quotas.quotas import list_quotas
+    from logctl.admin.quotas.quotas import list_quotas, user_meant
     from logctl.admin.quotas.unmatchable import quota_mismatches
     from logctl.client.admin.quotas import quota_usage
 
+    user = user and user_meant(user)
     names = names_of(user, client, ip)
     for mismatch in quota_mismatches([("user", user), ("client-id", client)]):
         session.front_end.warn(mismatch.reason)
@@ -108,12 +109,13 @@ def explain_(session: Session, *, user: User = None, client: Client = None, ip: 
 
 
 def _found(session: Session, entity: Mapping[str, Any]) -> list[Quota]:
-    from logctl.admin.quotas.quotas import list_quotas, parts_of
+    from logctl.admin.quotas.quotas import Subject, list_quotas, parts_of
     from logctl.client.names import or_near
 
     named = parts_of(**entity)
     quotas = list_quotas(session.cluster, session.deadline)
-    found = [quota for quota in quotas if quota.subject.has(named)]
+    meant = Subject(tuple(named)).as_meant.parts
+    found = [quota for quota in quotas if quota.subject.has(named) or quota.subject.has(meant)]
     if quotas and not found:
         there = {name for quota in quotas for _, name in quota.subject.parts if name is not None}
         session.front_end.note(or_near("no quota matches", [name for _, name in named if name is not None], there))
@@ -152,30 +154,27 @@ def set_(
     Replaces kafka-configs --alter --add-config.
     """
     from logctl.admin.acls.name_mismatch import refuse_certain
-    from logctl.admin.quotas.quotas import ChangeQuota, parse_limit, parts_of, subject_of
+    from logctl.admin.quotas.quotas import ChangeQuota, RemoveQuota, parse_limit, parts_of, subject_of
     from logctl.admin.quotas.unmatchable import quota_mismatches
 
-    subject = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
-    refuse_certain(quota_mismatches(subject.parts))
-    return ChangeQuota(
-        subject, {key: None if text == "none" else parse_limit(key, text) for key, text in limits.items()}
-    )
+    typed = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
+    if set(limits.values()) == {"none"}:
+        return RemoveQuota(typed, tuple(limits))
+    refuse_certain(quota_mismatches(typed.as_meant.parts))
+    values = {key: None if text == "none" else parse_limit(key, text) for key, text in limits.items()}
+    return ChangeQuota(typed.as_meant, values)
 
 
 @change(
     actions="quota.change",
     example={"limits": ["producer_byte_rate"], "user": "alice"},
-    restricted_by=("user", "client"),
+    restricted_by=("user", "client", "limits"),
 )
 def unset(
     limits: Annotated[
         tuple[str, ...],
-        Argument(
-            "The quota limits to remove, such as producer_byte_rate.",
-            "LIMIT",
-            missing="no limit was named; add each limit to remove, such as producer_byte_rate or consumer_byte_rate",
-        ),
-    ],
+        Argument("The quota limits to remove, such as producer_byte_rate. Default: the whole quota.", "LIMIT"),
+    ] = (),
     *,
     user: User = None,
     client: Client = None,
@@ -188,10 +187,10 @@ def unset(
 
     Replaces kafka-configs --alter --delete-config.
     """
-    from logctl.admin.quotas.quotas import ChangeQuota, parts_of, subject_of
+    from logctl.admin.quotas.quotas import RemoveQuota, parts_of, subject_of
 
     subject = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
-    return ChangeQuota(subject, dict.fromkeys(limits))
+    return RemoveQuota(subject, limits)
 
 
 @change(actions="quota.change", risk=Risk.DISRUPTIVE, example={"file": "quotas.yaml"})

@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -28,7 +28,7 @@ from logctl.client.routing import Cluster
 from logctl.common.advice import Command
 from logctl.common.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.common.errors import LogctlError, UsageError
-from logctl.security.quotas import normalized
+from logctl.security.quotas import USER, normalized, user_of
 
 EVERY: Final = Resource("quota", "*")
 """Looking at it shows every subject that has limits: {'subjects': [{'entity': ..., 'limits': ...}]}."""
@@ -88,6 +88,16 @@ class Subject(NamedTuple):
     def is_address(self) -> bool:
         return self.parts[0][0] == "ip"
 
+    @property
+    def as_meant(self) -> Subject:
+        """The subject that typed names evidently mean: the user of a principal, and the default for '<default>'."""
+
+        def meant(kind: str, name: str | None) -> str | None:
+            name = user_meant(name) if kind == USER and name else name
+            return None if name == DEFAULT else name
+
+        return Subject(tuple((kind, meant(kind, name)) for kind, name in self.parts))
+
     def has(self, parts: Iterable[tuple[str, str | None]]) -> bool:
         """Return whether the subject has all these parts; an address counts in any spelling."""
         return set(normalized(tuple(parts))) <= set(normalized(self.parts))
@@ -114,6 +124,11 @@ class Subject(NamedTuple):
                 "the quota's user, client id or IP address is empty",
                 "for a default quota, give --user-defaults, --client-defaults or --ip-defaults",
             )
+
+
+def user_meant(name: str) -> str:
+    """Return the user that a typed name means, which may be written as the principal of an ACL."""
+    return user_of(name) if name.lower().startswith("user:") else name
 
 
 def _word(text: str) -> str:
@@ -304,14 +319,21 @@ class ChangeQuota(NamedTuple):
         needed = {key: None if value is None else exact(value) for key, value in needed.items()}
         before = {key: exact(limits[key]) if key in limits else None for key in needed}
         change = Change(self.subject.resource, {"limits": before}, {"limits": needed})
+        step = self._step(before, needed)
         return Plan(
-            title,
+            step.sentence,
             changes=(change,),
-            steps=(self._step(before, needed),),
+            steps=(step,),
             notes=notes,
+            consequences=tuple(self._mismatches(is_new=not limits)) if any(needed.values()) else (),
             wants=SnapshotRequest(resources=(self.subject.resource,)),
             aims=aims,
         )
+
+    def _mismatches(self, *, is_new: bool) -> Iterator[Consequence]:
+        for mismatch in quota_mismatches(self.subject.parts):
+            kind = "quota-unmatchable" if is_new else "name-unmatchable"
+            yield warning(kind, mismatch.reason, mismatch.hint, entity=str(self.subject))
 
     def _already(self, key: str) -> str:
         value = self.changes[key]
@@ -323,10 +345,10 @@ class ChangeQuota(NamedTuple):
         entity = self.subject.entity()
         undo = Undo(
             change_quota.name,
-            f"restore the quota of {self.subject.phrase}: {_limits_text(before)}",
+            f"restore the quota of {self.subject.phrase}: {_limits_text(needed, before)}",
             QuotaArguments(entity=entity, limits=dict(before)),
         )
-        sentence = f"{_limits_text(needed)} for {self.subject.phrase}"
+        sentence = f"change the quota of {self.subject.phrase}: {_limits_text(before, needed)}"
         arguments = QuotaArguments(entity=entity, limits=dict(needed))
         return Step(change_quota.name, sentence, arguments, about=(self.subject.resource,), undo=undo)
 
@@ -344,10 +366,35 @@ def _as_stored(subject: Subject, stored: Collection[Subject]) -> Subject:
     return next((other for other in stored if normalized(other.parts) == normalized(subject.parts)), subject)
 
 
+class RemoveQuota(NamedTuple):
+    """Remove these limits of a subject, or all of them. A name that has a quota as it is typed is taken literally, so
+    that every stored quota can be removed."""
+
+    subject: Subject
+    limits: tuple[str, ...] = ()
+
+    def check(self) -> None:
+        if self.limits:
+            ChangeQuota(self.subject, dict.fromkeys(self.limits)).check()
+
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(self.subject.resource, self.subject.as_meant.resource, EVERY))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        stored = quotas_seen(snapshot)
+        subject = self.subject if self.subject in stored else _as_stored(self.subject.as_meant, stored)
+        if limits := self.limits or stored.get(subject):
+            return ChangeQuota(subject, dict.fromkeys(limits)).plan(snapshot)
+        note = or_near(f"no quota is set for {subject.phrase}", [str(subject)], [*map(str, stored)])
+        return Plan(f"change the quota of {subject.phrase}", notes=(note,))
+
+
 class ImportQuotas(NamedTuple):
-    """Give several subjects the limits named; whatever else they have stays."""
+    """Give several subjects the limits named; whatever else they have stays. `is_restore`: a cluster had these quotas,
+    so they are stored again even if they limit nobody."""
 
     quotas: tuple[Quota, ...]
+    is_restore: bool = False
 
     def check(self) -> None:
         for quota in self.quotas:
@@ -361,6 +408,8 @@ class ImportQuotas(NamedTuple):
         wanted = [ChangeQuota(_as_stored(subject, now), limits) for subject, limits in self.quotas]
         plans = [quota.against(now.get(quota.subject, {})) for quota in wanted]
         plan = merge_plans(f"import the quotas of {len(self.quotas)} entities", plans)
+        if self.is_restore:
+            plan = plan._replace(consequences=tuple(one._replace(kind="name-unmatchable") for one in plan.consequences))
         return plan if plans else plan._replace(notes=("no quotas to import were found",))
 
 
@@ -369,21 +418,16 @@ def _quota_effects(arguments: QuotaArguments, context: StepContext) -> Iterator[
         if value is not None and key in LIMITS and LIMITS[key].unit == "bytes" and is_small_rate(value):
             message = small_rate_warning(key, value, "a client")
             yield Effect(Risk.DISRUPTIVE, warning("limit-tiny", message, limit=key, value=value))
-    if any(arguments["limits"].values()):
-        subject = subject_from(arguments["entity"])
-        for mismatch in quota_mismatches(subject.parts):
-            yield Effect(warning=warning("name-unmatchable", str(mismatch), entity=str(subject)))
 
 
-def _limits_text(limits: Mapping[str, float | None]) -> str:
-    given = [f"set {key} to {_figure(key, value)}" for key, value in limits.items() if value is not None]
-    dropped = [key for key, value in limits.items() if value is None]
-    return " and ".join(given + ([f"remove {', '.join(dropped)}"] if dropped else []))
+def _limits_text(before: Mapping[str, float | None], after: Mapping[str, float | None]) -> str:
+    """Return 'producer_byte_rate 10 MiB/s -> 1 MiB/s per broker'."""
 
+    def text(key: str) -> str:
+        old, new = ("none" if value is None else limit_text(key, value) for value in (before[key], after[key]))
+        return f"{key} {old} -> {new}" + (f" {LIMITS[key].each}" if key in LIMITS and after[key] is not None else "")
 
-def _figure(key: str, value: float) -> str:
-    limit = LIMITS.get(key)
-    return limit_text(key, value) + (f" {limit.each}" if limit is not None else "")
+    return ", ".join(map(text, after))
 
 
 @action("quota.change", _quota_effects, apis=("AlterClientQuotas",), validates=True, sets_at_once=True)

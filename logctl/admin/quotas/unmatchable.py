@@ -23,8 +23,8 @@ def quota_mismatches(parts: Iterable[tuple[str, str | None]]) -> Iterator[NameMi
         elif "*" in name:
             reason = f"a quota treats {name} as the literal name of one {kind}, not as a pattern"
             yield NameMismatch(reason, default, name == "*")
-        elif name == "<default>":
-            yield NameMismatch(f"this quota is for the {kind} that is literally named <default>", default)
+        elif name.lower() in ("<default>", "default"):
+            yield NameMismatch(f"this quota is for the {kind} that is literally named {name}", default)
         elif "," in name and "=" not in name:  # the subject of a certificate has commas
             yield NameMismatch(f"{name} is the name of one {kind}, not a list", f"set a quota for each {kind}")
         elif name != name.strip():

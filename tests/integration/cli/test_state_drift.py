@@ -282,7 +282,7 @@ def test_a_piped_plan_is_complete_and_sets_edits_apart(bob, job):
     hotfix(bob, "piped", "1d")
     quotas = [{"user": f"piped-{number}", "limits": {"producer_byte_rate": 2**20}} for number in range(30)]
     lines = state(job, "piped", "3d", "plan", quotas=quotas).out.splitlines()
-    assert sum(line.startswith("set producer_byte_rate to") for line in lines) == 30
+    assert sum(line.startswith("change the quota of user piped-") for line in lines) == 30
     assert "quota user=piped-0" in next(line for line in lines if "Edits of the files" in line)
     assert lines[-1] == "30 additions, 1 change, 0 deletions, 1 drift reverted"
 

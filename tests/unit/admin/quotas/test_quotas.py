@@ -128,7 +128,7 @@ def test_only_differences_are_changed_and_undo_has_the_old_values() -> None:
         {"limits": {"producer_byte_rate": 1024}},
         {"limits": {"producer_byte_rate": 2048}},
     )
-    assert step.sentence == "set producer_byte_rate to 2 KiB/s per broker for user alice"
+    assert step.sentence == "change the quota of user alice: producer_byte_rate 1 KiB/s -> 2 KiB/s per broker"
     assert step.undo is not None
     assert step.undo.arguments["limits"] == {"producer_byte_rate": 1024}
     assert plan.notes == (
@@ -141,7 +141,7 @@ def test_only_differences_are_changed_and_undo_has_the_old_values() -> None:
 def test_taking_the_last_limit_away_is_seen_as_done() -> None:
     plan = ChangeQuota(ALICE, {"producer_byte_rate": None}).plan(seen(ALICE, producer_byte_rate=1024.0))
     assert agrees({"limits": {}}, plan.changes[0].after)
-    assert plan.steps[0].sentence == "remove producer_byte_rate for user alice"
+    assert plan.steps[0].sentence == "change the quota of user alice: producer_byte_rate 1 KiB/s -> none"
 
 
 def test_a_rate_of_a_few_bytes_is_doubted_and_needs_a_confirmation() -> None:

@@ -232,8 +232,8 @@ def test_undeclared_access_is_reported_by_kind() -> None:
 def test_undeclared_access_goes_with_delete_after_everything_else() -> None:
     plan = state(ACCESS, delete=True).plan(strange_world())
     assert sentences(plan) == [
-        "remove request_percentage for user a-app",
-        "remove request_percentage for user a-old",
+        "change the quota of user a-app: request_percentage 50% -> none",
+        "change the quota of user a-old: request_percentage 50% -> none",
         "remove the ACL: allow User:a-app write on topic a-1",
         "delete the SCRAM-SHA-512 password of user a-app; the password cannot be restored",
         "delete user a-old; the password cannot be restored",
