@@ -28,6 +28,7 @@ def parse_time_ms(
     or_else: str = "",
     *,
     expects_past: bool = False,
+    is_for_change: bool = False,
     present_ms: int | None = None,
     short_number: Literal["age", "ms"] | None = None,
 ) -> int:
@@ -39,7 +40,8 @@ def parse_time_ms(
 
     `or_else`: what may be written in this place besides. `expects_past`: refuse a date and time without a zone that has
     passed somewhere, but not in UTC. `short_number`: whether another number without a unit is an age in seconds or
-    milliseconds since 1970; by default it is refused.
+    milliseconds since 1970; by default it is refused. `is_for_change`: also refuse every time without a zone, unless
+    the local zone is at UTC at that time.
     """
     present_ms = round(time.time() * 1000) if present_ms is None else present_ms
     word = with_date(text.strip(), present_ms)
@@ -53,13 +55,16 @@ def parse_time_ms(
         hours, minutes, second, sign, zone_hours, zone_minutes = clock.groups("0")
         zone_minutes_east = (int(zone_hours) * 60 + int(zone_minutes)) * (-1 if sign == "-" else 1)
         of_day_ms = ((int(hours) * 60 + int(minutes) - zone_minutes_east) * 60 + int(second)) * 1000
-        return present_ms - (present_ms - of_day_ms) % _DAY_MS
+        time_ms = present_ms - (present_ms - of_day_ms) % _DAY_MS
+        if is_for_change and clock[4] is None and not word.endswith("Z"):
+            _refuse_local_time(text, word, time_ms)
+        return time_ms
     age_ms = span_ms(word)
     if word.endswith(" ago") or (short_number == "age" and re.fullmatch(_SHORT_AGE, word)):
         age_ms = parse_duration_s(word.removesuffix(" ago"), allows_zero=True) * 1000
     if age_ms is not None:
         return max(0, round(present_ms - age_ms))  # negative timestamps have other meanings in ListOffsets
-    return _iso_time_ms(word, or_else, present_ms if expects_past else None)
+    return _iso_time_ms(word, or_else, present_ms if expects_past or is_for_change else None, is_for_change)
 
 
 def names_day(text: str) -> bool:
@@ -75,7 +80,7 @@ def with_date(word: str, present_ms: int) -> str:
     return time.strftime("%Y-%m-%d", time.gmtime(day_ms // 1000)) + (named[2] or "")
 
 
-def _iso_time_ms(word: str, or_else: str, passed_by_ms: int | None) -> int:
+def _iso_time_ms(word: str, or_else: str, passed_by_ms: int | None, is_for_change: bool) -> int:
     from datetime import UTC, datetime
 
     try:
@@ -85,6 +90,8 @@ def _iso_time_ms(word: str, or_else: str, passed_by_ms: int | None) -> int:
         raise NotATime(f"{word!r} is not a time", forms + or_else) from None
     if moment.tzinfo is None:
         moment = moment.replace(tzinfo=UTC)
+        if is_for_change:
+            _refuse_local_time(word, moment.isoformat()[:-6], round(moment.timestamp() * 1000))
         ahead_ms = 0 if passed_by_ms is None else moment.timestamp() * 1000 - passed_by_ms
         if ":" in word and CLOCK_SKEW_MS < ahead_ms <= _LARGEST_ZONE_OFFSET_MS:
             offset = moment.astimezone().isoformat()[-6:].replace("+00:00", "+02:00")
@@ -93,6 +100,18 @@ def _iso_time_ms(word: str, or_else: str, passed_by_ms: int | None) -> int:
                 f"add your zone, as in '{word}{offset}', or Z for UTC; or give an age such as 5m",
             )
     return round(moment.timestamp() * 1000)
+
+
+def _refuse_local_time(text: str, spelling: str, time_ms: int) -> None:
+    """Raise UsageError if a time without a zone is another time here than in UTC. A zone can follow `spelling`."""
+    local = time.localtime(min(max(0, time_ms // 1000), 1 << 32))  # the range that every system converts
+    if local.tm_gmtoff:
+        offset = time.strftime("%H:%M", time.gmtime(abs(local.tm_gmtoff)))
+        raise UsageError(
+            f"{text!r} has no time zone, and can mean local time or UTC",
+            f"write '{spelling}{'-' if local.tm_gmtoff < 0 else '+'}{offset}' for local time or '{spelling}Z' for UTC, "
+            "or give an age such as 2h",
+        )
 
 
 def parse_age_s(text: str) -> float:

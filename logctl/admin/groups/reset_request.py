@@ -165,7 +165,7 @@ def moment(time_text: str | None, ago: str | None) -> list[ResetTarget | None]:
     negative."""
     targets: list[ResetTarget | None] = [None, None]
     if time_text is not None:
-        targets[0] = ResetTarget(ResetTo.TIME, parse_time_ms(time_text, expects_past=True))
+        targets[0] = ResetTarget(ResetTo.TIME, parse_time_ms(time_text, is_for_change=True))
     if ago is not None:
         iso_ms = iso_span_ms(ago.strip())
         age_ms = parse_duration_s(ago) * 1000 if iso_ms is None else iso_ms

@@ -274,7 +274,7 @@ def cut_of(offset: int | None, before: str | None) -> Position:
         return Position(PositionKind.OFFSET, offset)
     if before is None:
         return END
-    time_ms = parse_time_ms(before, "; for an offset, use --before-offset", expects_past=True)
+    time_ms = parse_time_ms(before, "; for an offset, use --before-offset", is_for_change=True)
     return Position(PositionKind.TIME, time_ms)
 
 

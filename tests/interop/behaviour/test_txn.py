@@ -279,7 +279,7 @@ def test_the_console_producer_refuses_a_transactional_id(
 
 
 @ONE_NODE
-def test_a_reset_warns_of_offsets_in_an_open_transaction(
+def test_a_reset_is_refused_for_offsets_in_an_open_transaction(
     cluster: MatrixCluster, logctl: Logctl, topic: str, fresh: Fresh
 ) -> None:
     group = fresh("billing")
@@ -288,7 +288,7 @@ def test_a_reset_warns_of_offsets_in_an_open_transaction(
     with closing(consumer), open_transaction(cluster, fresh("pay"), topic) as producer:
         before = logctl(*reset)
         producer.send_offsets_to_transaction([TopicPartition(topic, 1, 1)], consumer.consumer_group_metadata(), 30)
-        after = logctl(*reset)
+        after = logctl(*reset, code=5)
     assert "open transaction" not in before.out + before.err
     assert f"an open transaction has pending offsets of group {group} in {topic}:1," in after.out + after.err
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import time
 from contextlib import suppress
 from datetime import UTC, datetime
 from types import SimpleNamespace
@@ -33,7 +34,7 @@ SPELLINGS = {
 
 @pytest.fixture(autouse=True)
 def fixed_time(monkeypatch):
-    monkeypatch.setattr("logctl.common.times.time", SimpleNamespace(time=lambda: NOW_S))
+    monkeypatch.setattr("logctl.common.times.time", SimpleNamespace(time=lambda: NOW_S, localtime=time.gmtime))
 
 
 def trim_age_ms(text):

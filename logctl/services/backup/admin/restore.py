@@ -169,7 +169,7 @@ class RestoreRequest(NamedTuple):
         return target.id_text if target else None
 
     def _until_ms(self) -> int | None:
-        return None if self.until is None else parse_time_ms(self.until, expects_past=True)
+        return None if self.until is None else parse_time_ms(self.until, is_for_change=True)
 
     def _digest(self, session: Session) -> str:
         cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
@@ -278,7 +278,8 @@ class RestoreRequest(NamedTuple):
             return store.index(point["id"])
 
         if self.quotas and (quotas := index_with("quotas")["quotas"]):
-            yield ImportQuotas(tuple(Quota(subject_from(quota["entity"]), quota["limits"]) for quota in quotas))
+            saved = tuple(Quota(subject_from(quota["entity"]), quota["limits"]) for quota in quotas)
+            yield ImportQuotas(saved, is_restore=True)
         if self.acls and (acls := index_with("acls")["acls"]):
             yield Grant(tuple(Rule(**acl) for acl in acls))
 
