@@ -141,7 +141,7 @@ class Grant(NamedTuple):
         for check in hooks(lambda plugin: plugin.grant_check, GrantCheck):
             consequences += (warning("access-through-service", text) for text in check.warnings(missing, present))
         plan = Plan(
-            f"add {_count(missing or self.rules)}",
+            f"add {_title_text(missing or self.rules)}",
             changes=changes,
             notes=notes,
             consequences=tuple(consequences),
@@ -334,7 +334,7 @@ def revoking(rules: Sequence[Rule]) -> Plan:
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo(grant.name, f"restore {_rules_text(rules)}", RulesArguments({**arguments, "restores": True}))
     step = Step(revoke.name, f"remove {_rules_text(rules)}", arguments, about=_resources(rules), undo=undo)
-    return Plan(f"remove {_count(rules)}", changes=changes, steps=(step,), wants=_looks(rules))
+    return Plan(f"remove {_title_text(rules)}", changes=changes, steps=(step,), wants=_looks(rules))
 
 
 def granting(rules: Sequence[Rule]) -> Step:
@@ -345,9 +345,14 @@ def granting(rules: Sequence[Rule]) -> Step:
 
 
 def _grant_effects(arguments: RulesArguments, context: StepContext) -> Iterator[Effect]:
-    """Yield the users that lose access by a new deny ACL, and the warnings about ACLs that may match nothing."""
+    """Yield the users that lose access by a new deny ACL or gain all access to all topics, and the warnings about ACLs
+    that may match nothing."""
     rules = [rule_of(entry_of(rule_from(fields))) for fields in arguments["rules"]]
     yield from (_lost_access(rule) for rule in rules if rule.permission == "deny")
+    for rule in rules:
+        if rule[2:] == ("topic", "*", "literal", "all", "allow"):
+            message = f"{rule.principal} can then read, write and delete every topic, also those created later"
+            yield Effect(Risk.DISRUPTIVE, warning("all-topics-granted", message, principal=rule.principal))
     ranges = range_resources(rules)
     seen = context.observe(SnapshotRequest(resources=ranges)) if ranges else Snapshot()
     yield from (Effect(warning=entry) for entry in _doubts(rules, seen, are_new=not arguments.get("restores")))
@@ -380,6 +385,17 @@ def _doubts(rules: Sequence[Rule], snapshot: Snapshot, *, are_new: bool) -> Iter
 def _rules_text(rules: Sequence[Rule]) -> str:
     """Name the ACLs as 'the ACL: ...' or '5 ACLs'; the preview lists each below."""
     return f"the ACL: {rules[0]}" if len(rules) == 1 else _count(rules)
+
+
+def _title_text(rules: Sequence[Rule]) -> str:
+    """Return 'the ACL: ...', or '3 ACLs: allow User:a describe, read on topic t; allow User:a read on group g'."""
+    operations: dict[Rule, list[str]] = {}
+    for rule in rules:
+        operations.setdefault(rule._replace(operation=""), []).append(rule.operation)
+    texts = [str(rule._replace(operation=", ".join(names))) for rule, names in operations.items()]
+    rest = sum(map(len, list(operations.values())[2:]))
+    named = "; ".join(texts[:2]) + (f"; and {rest:,} more" if rest else "")
+    return f"{'the ACL' if len(rules) == 1 else _count(rules)}: {named}"
 
 
 def _count(rules: Sequence[Rule]) -> str:

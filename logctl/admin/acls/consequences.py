@@ -23,9 +23,10 @@ from logctl.admin.acls.kept_access import (
     planned_rules,
     requested_transition,
 )
-from logctl.admin.acls.principals import unknown_users
+from logctl.admin.acls.principals import scram_users, unknown_users
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
 from logctl.admin.acls.stranded import stranded_topics
+from logctl.admin.acls.unmatchable import acl_mismatches
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.direct import is_direct
 from logctl.admin.changes.events import Remains
@@ -33,8 +34,9 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import group_names
+from logctl.admin.groups.unread_records import GroupPositions, groups_text
 from logctl.admin.journal.team_topics import TEAM_TOPICS
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.client.admin.acls import needs_parsing, range_support
 from logctl.client.admin.cluster import cluster_operations
 from logctl.client.description import Trait, description_of
@@ -51,6 +53,7 @@ _KEEPING_ADVICE: Final = {
     True: "to keep the resource closed, first give it another ACL with `acl grant`",
 }
 _DELETIONS: Final = {"delete": "topic deletion", DELETE_RECORDS: "record deletion"}
+_PUNCTUATION: Final = str.maketrans("", "", "._-")
 _text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
 
 
@@ -72,11 +75,14 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     own = [change for change in changes if not (plan.state_files and _is_hypothetical(change))]
     yield from _own_losses(own, operator, settings)
     yield from access_rows(changes, topics, limit, warns_of_hypotheses=not plan.state_files)
+    yield from _locked_out_readers(session, changes, topics or ())
     yield from _kept_access(plan, present, settings, operator)
     yield from stranded_topics(transition)
     if is_hidden and any(not change.outcome.gained for change in changes):
         yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
     yield from _unknown_resources(plan, session, transition.added, topics)
+    if is_direct(plan, "acl"):
+        yield from _missed_denials(session, transition.added, present, topics)
     known = {ANYONE, *(settings.super_users or ()), *(rule.principal for rule in present)}
     principals = {rule.principal for rule in transition.added if rule.principal.startswith("User:")} - known
     yield from unknown_users(plan, session, map(user_of, principals))
@@ -148,6 +154,29 @@ def access_rows(
             yield _row(gained, f"{counted(len(rest), 'more change')} for {principals}; -o json lists all", rest)
 
 
+def _locked_out_readers(
+    session: Session, changes: Iterable[AccessChange], topics: Sequence[str]
+) -> Iterator[Consequence]:
+    """Yield the groups that are reading a topic which gets its first ACL, where the brokers hide whether such a topic
+    is open. These readers show that it is, unless they are super users."""
+    closing = (
+        change
+        for change in changes
+        if (change.principal, change.resource_type, change.outcome.if_open) == (ANYONE, "topic", True)
+        if "read" in change.operations and not change.outcome.gained and _is_unnamed(change)
+    )
+    names = {name for change in closing for name in _matching(change, topics)}
+    positions = GroupPositions(session, names)
+    running = [(name, group) for name in names for group, count in positions.members_by_group(name).items() if count]
+    if running:
+        read, groups = (sorted(set(column)) for column in zip(*running, strict=True))
+        message = (
+            f"{with_noun('topic', read)} can be read without an ACL, as by {groups_text(groups)}; the first ACL locks "
+            "out all readers that it does not name"
+        )
+        yield warning(OTHERS_LOCKED_OUT, message, _KEEPING_ADVICE[False], topics=read, groups=groups)
+
+
 def _row(gained: bool, message: str, changes: Sequence[AccessChange]) -> Consequence:
     severity = Severity.WARNING if any(map(_is_by_default, changes)) else Severity.NOTE
     fields = {"changes": [_document(change) for change in changes]}
@@ -158,10 +187,14 @@ def _row(gained: bool, message: str, changes: Sequence[AccessChange]) -> Consequ
 
 
 def _is_unasked(change: AccessChange) -> bool:
-    """Return whether a first or last ACL certainly causes the change, and is no denial of all that changes."""
+    return _is_unnamed(change) and change.outcome.if_open is None
+
+
+def _is_unnamed(change: AccessChange) -> bool:
+    """Return whether a first or last ACL causes the change, and is no denial of all that changes."""
     denials = (rule for rule in (*change.before, *change.after) if rule and rule.permission == "deny")
     is_named = any(rule.operation == "all" for rule in denials)
-    return _is_by_default(change) and change.outcome.if_open is None and not is_named
+    return _is_by_default(change) and not is_named
 
 
 def _is_by_default(change: AccessChange) -> bool:
@@ -395,3 +428,42 @@ def _unknown_resources(
             message = f"no {kind} {join_names(missing)} exists yet"
             message = or_near(message, missing, existing) if len(missing) == 1 else message
             yield note("unknown-resource", message, resource_type=kind, names=missing)
+
+
+def _missed_denials(
+    session: Session, added: Sequence[Rule], present: Sequence[Rule], topics: Sequence[str] | None
+) -> Iterator[Consequence]:
+    """Yield the deny ACLs whose spelling brokers do not match, and those that match nothing although a topic, group or
+    user exists that they seem to name: its name differs only in case or punctuation, or begins with a name that was not
+    given as a prefix."""
+    denials = [rule for rule in added if rule.permission == "deny"]
+    misspelt = {mismatch: rule for rule in denials for mismatch in acl_mismatches(rule)}
+    for mismatch, rule in misspelt.items():
+        if not mismatch.is_conditional:
+            message = f"the denial would stop nobody: {mismatch.reason}"
+            yield warning("denial-unmatched", message, mismatch.hint, acl=str(rule))
+    for kind in ("topic", "group"):
+        named = {rule.resource_name for rule in denials if (rule.resource_type, rule.pattern_type) == (kind, "literal")}
+        existing = (topics if kind == "topic" else _names(session, kind) if named - {"*"} else None) or ()
+        for name in sorted(named.difference(existing) - {"*"}):
+            if twins := _twins(name, existing):
+                advice = f"did you mean {join_names(twins)}?"
+            elif twins := [other for other in existing if other.startswith(name)]:
+                advice = f"to deny every {kind} that begins with {name}, add --pattern prefixed"
+            else:
+                continue
+            message = f"no {kind} is named {name}, so the denial would not cover {join_names(twins)}"
+            yield warning("denial-unmatched", message, advice, resource_type=kind, name=name, near=twins)
+    if unknown_ones := {rule.principal for rule in denials} - {ANYONE}:
+        users = {f"User:{name}" for name in scram_users(session)}
+        users.update(rule.principal for rule in present if rule.permission == "allow")
+        for name in sorted(unknown_ones - users):
+            if twins := _twins(name, sorted(users)):
+                message = f"no user is known as {name}, so the denial would not stop {join_names(twins)}"
+                advice = f"did you mean {join_names(twins)}?"
+                yield warning("denial-unmatched", message, advice, resource_type="user", name=name, near=twins)
+
+
+def _twins(name: str, others: Iterable[str]) -> list[str]:
+    """Return the names that differ from this name only in case, and in '.', '_' and '-'."""
+    return [other for other in others if other.lower().translate(_PUNCTUATION) == name.lower().translate(_PUNCTUATION)]

@@ -1,7 +1,7 @@
 """Names in ACLs and quotas that a cluster stores, but that match no client or resource.
 
-A command refuses such a name where it is certainly a mistake. Files and Apache's scripts store the name as written,
-with a warning, and whatever is stored can be removed.
+A command refuses such a name as bad usage where it is certainly a mistake. Any other such name of a new quota is an
+unmet aim, and that of an ACL gets a warning. Whatever is stored can be removed.
 """
 
 from __future__ import annotations
@@ -13,11 +13,13 @@ from logctl.common.errors import UsageError
 
 
 class NameMismatch(NamedTuple):
-    """Why a name misses what it seems to name, and what to write instead. `is_certain`: no cluster matches the name."""
+    """Why a name misses what it seems to name, and what to write instead. `is_certain`: no cluster matches the name.
+    `is_conditional`: it matches with some brokers or authorizers."""
 
     reason: str
     hint: str = ""
     is_certain: bool = False
+    is_conditional: bool = False
 
     def __str__(self) -> str:
         return f"{self.reason}: {self.hint}" if self.hint else self.reason

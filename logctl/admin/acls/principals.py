@@ -17,11 +17,16 @@ def unknown_users(plan: Plan, session: Session, names: Iterable[str]) -> Iterato
     """Yield the names that no SCRAM user has. A cluster without SCRAM users has other users, which it cannot list."""
     wanted = set(names) - {"ANONYMOUS"}
     wanted -= {change.resource.name for change in plan.changes if change.resource.kind == "user"}
-    try:
-        users = [user.name for user in list_users(session.cluster, session.deadline).users] if wanted else []
-    except LogctlError:
-        return
+    users = scram_users(session) if wanted else []
     if users and (missing := sorted(wanted.difference(users))):
         message = f"no SCRAM user is named {join_names(missing)}"
         message = or_near(message, missing, users) if len(missing) == 1 else message
         yield note("unknown-user", f"{message}; users of other login methods cannot be listed", users=missing)
+
+
+def scram_users(session: Session) -> list[str]:
+    """Return the names of the SCRAM users; none if they cannot be listed."""
+    try:
+        return [user.name for user in list_users(session.cluster, session.deadline).users]
+    except LogctlError:
+        return []

@@ -17,7 +17,8 @@ def acl_mismatches(rule: Rule) -> Iterator[NameMismatch]:
     if rule.host != ANYWHERE and network_of(rule.host) is None:
         yield NameMismatch("the ACL's host is not an IP address or range, and ACLs never match host names")
     elif rule.host != java_spelling(rule.host):
-        yield NameMismatch(f"Apache Kafka matches the ACL's host only when written as {java_spelling(rule.host)}")
+        reason = f"Apache Kafka matches the ACL's host only when written as {java_spelling(rule.host)}"
+        yield NameMismatch(reason, is_conditional=True)
     if any(name != name.strip() for name in (*rule.principal.split(":", 1), rule.resource_name)):
         yield NameMismatch(
             "the principal or resource name begins or ends with white space, which counts as part of the name"
@@ -38,9 +39,8 @@ def _principal_mismatches(principal: str) -> Iterator[NameMismatch]:
             f"{principal} matches no user, because the type is case-sensitive", f"write User:{name}", True
         )
     elif kind != "User":
-        yield NameMismatch(
-            f"only a custom principal builder or authorizer knows the type {kind}", f"users are User:{name}"
-        )
+        reason = f"only a custom principal builder or authorizer knows the type {kind}"
+        yield NameMismatch(reason, f"users are User:{name}", is_conditional=True)
     elif name.lower().startswith("user:"):
         yield NameMismatch(f"{principal} names a user called {name}", f"write User:{user_of(name)}")
     elif ",user:" in name.lower().replace(" ", ""):

@@ -98,13 +98,14 @@ class JobsView(ResourceView):
     def detail(self, item: Item, width: int) -> Detail:
         fields: list[tuple[str, str | Line | None]] = [
             ("state", [(item["state"], _role(item)), (f" after {self._took(item)}" if item["ended_ms"] else "", "")]),
+            ("change", item["subject"] if item["subject"] != item["title"] else None),
             ("status", item["progress"]),
             ("next", item["hint"]),
             ("command", item["command"]),
             ("journal", item["plan_id"]),
             ("cluster", item["cluster"]),
         ]
-        return Detail(item["subject"], labelled([(label, value) for label, value in fields if value], width))
+        return Detail(item["title"], labelled([(label, value) for label, value in fields if value], width))
 
     def _took_ms(self, item: Item) -> int:
         return int((item["ended_ms"] or self.store.now_s() * 1000) - item["began_ms"])

@@ -145,3 +145,37 @@ def test_a_client_finds_no_coordinator_while_describe_is_denied(site, kind, oper
     site.logctl(*advised(withheld["advice"])[0], "-y")
     settles(works, True)
     assert site.explained(operation, *resource) is True
+
+
+def test_a_change_that_misses_its_aim_or_reaches_further_leaves_the_access_as_it_is(site):
+    def refusal(verb, *words):
+        done = run_command("acl", verb, "--operation", "read", *words, "-y", env=site.variables)
+        assert done.code == 5, done.err
+        return done.err.rpartition("--allow ")[2].strip().split(",")
+
+    site.logctl("acl", "revoke", "--principal", ME, "--principal", "User:*", "--permission", "any", "-y")
+    site.add(
+        [Rule(ME, "*", "topic", name, pattern, "read", "allow") for name, pattern in PATTERNS]
+        + [Rule(ME, "*", "topic", "s.other", "literal", "read", "deny")]
+    )
+    assert refusal("revoke", "--principal", ME, "--topic", "s.pay") == ["access-kept"]
+    assert refusal("revoke", "--principal", ME, "--topic", "s.cart") == ["access-kept"]
+    assert refusal("grant", "--principal", ME, "--topic", "s.other") == ["access-withheld"]
+    assert "denial-lifted" in refusal("revoke", "--topic", "s.other")
+    settles(lambda: [site.reads(topic) for topic in TOPICS], [True, True, False])
+
+
+def test_a_first_acl_locks_out_no_reader_and_a_last_acl_lets_in_nobody_unasked(site, cluster_name):
+    other = "--principal", "User:other", "--operation", "read", "--topic", "free", "-y"
+    with closing(Consumer({**site.config, "group.id": "open"})) as reader:
+        reader.subscribe(["free"])
+        wait_until(lambda: reader.poll(0.05) or reader.assignment(), "an assignment")
+        assert run_command("acl", "grant", *other, env=site.variables).code == 5
+    assert site.reads("free")
+    site.logctl("acl", "grant", *other)
+    settles(lambda: site.reads("free"), False)
+    if cluster_name == OURS:  # Apache Kafka hides whether a topic without ACLs is open
+        assert run_command("acl", "revoke", *other, env=site.variables).code == 5
+        assert not site.reads("free")
+    site.logctl("acl", "revoke", *other)
+    settles(lambda: site.reads("free"), True)

@@ -242,6 +242,8 @@ def assess(monkeypatch):
             list_rules=rules(kept) + rules(removed),
             read_settings=AuthorizerSettings(**settings),
             unknown_users=(),
+            scram_users=(),
+            GroupPositions=Mock(members_by_group=lambda _: {}),
             _names=["pay"],
             cluster_operations=rights,
             range_support=Mock(matched=False),
