@@ -54,6 +54,7 @@ steps:
   - name: delete the password of ${user}
     change: user delete
     with: {name: "${user}", if_exists: true}
+    allow: [user-keeps-access]  # the deny ACLs overrule that access, and later steps expire the tokens
   - name: deny ${user} the delegation tokens of other users
     when: access.has_acls && access.has_tokens
     change: acl grant

@@ -126,17 +126,25 @@ def alter(
     return UserRequest(name, password, mechanism and mechanism.upper(), rounds)
 
 
-@change(actions="user.delete", risk=Risk.DESTRUCTIVE, example={"name": "alice"}, restricted_by=("mechanism",))
+@change(
+    actions="user.delete acl.revoke token.expire",
+    risk=Risk.DESTRUCTIVE,
+    example={"name": "alice", "revoke": True},
+    restricted_by=("mechanism",),
+)
 def delete(
     name: Name,
     *,
     mechanism: Annotated[tuple[str, ...], Argument("Delete only the password for this SCRAM mechanism.", "NAME")] = (),
     if_exists: Annotated[bool, Argument("Do not fail if the user does not exist.")] = False,
-) -> Operation:
-    """Delete a user, or its password for one mechanism.
+    revoke: Annotated[bool, Argument("Also remove the user's allow ACLs, and expire its delegation tokens.")] = False,
+) -> Operation | Unresolved:
+    """Delete a user, or its password for one mechanism. A user with ACLs or delegation tokens needs --revoke.
 
     Replaces kafka-configs --alter --entity-type users --delete-config SCRAM-SHA-256.
     """
+    from logctl.admin.users.request import DeleteWithAccess
     from logctl.admin.users.users import DeleteUser
 
-    return DeleteUser(name, tuple(one.upper() for one in mechanism), if_exists)
+    deletion = DeleteUser(name, tuple(one.upper() for one in mechanism), if_exists)
+    return DeleteWithAccess(deletion) if revoke else deletion

@@ -23,7 +23,7 @@ from logctl.admin.users.consequences import user_consequences
 from logctl.common.errors import LogctlError
 
 _STEPS_ASSESSED: Final = 30
-_LEFTOVERS: Final = ("user-leftovers", "user-inherits", "more-user-leftovers")
+_LEFTOVERS: Final = ("user-keeps-access", "user-leftovers", "user-inherits", "more-user-leftovers")
 
 
 def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:

@@ -15,14 +15,12 @@ from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas.quotas import Quota, list_quotas, subject_arguments, subject_from
+from logctl.admin.users.request import unless_absent
 from logctl.client.admin.tokens import list_tokens
-from logctl.client.connection.link import NotOffered
 from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 _USERS_SHOWN: Final = 10
-_ABSENT: Final = ("SECURITY_DISABLED", "DELEGATION_TOKEN_AUTH_DISABLED")
-"""The errors of a cluster that has no ACLs or no tokens."""
 
 
 class _Belonging(NamedTuple):
@@ -31,6 +29,7 @@ class _Belonging(NamedTuple):
     noun: str
     name: str
     removal: str
+    gives_access: bool
 
 
 def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -60,9 +59,13 @@ def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
                 own for own in belongings[principal] if (own.noun.lower(), own.name) not in declared
             ]
     named = [name for name in (*deleted, *created) if belongings.get(f"User:{name}")]
-    limit = plan.list_limit(_USERS_SHOWN)
+    limit, is_asked = plan.list_limit(_USERS_SHOWN), not (plan.undoes or plan.state_files)
     for name in named[:limit]:
-        yield _of_user(name, belongings[f"User:{name}"], is_deleted=name in deleted)
+        own = belongings[f"User:{name}"]
+        if name in deleted and is_asked and (access := [entry for entry in own if entry.gives_access]):
+            yield _kept_access(name, access)
+        else:
+            yield _of_user(name, own, is_deleted=name in deleted)
     if rest := named[limit:]:
         yield warning(
             "more-user-leftovers", f"ACLs, quotas or tokens also name the users {join_names(rest)}", users=rest
@@ -84,6 +87,15 @@ def token_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
         elif step.action == "token.expire":
             message = "clients that use the token cannot log in once it has expired; the owner's other logins stay"
             yield note("token-logins-end", message, token=step.arguments["token_id"])
+
+
+def _kept_access(name: str, access: Sequence[_Belonging]) -> Consequence:
+    acls, tokens = ([entry.name for entry in access if entry.noun == noun] for noun in ("ACL", "token"))
+    effects = [f"the next user of that name would get {counted(len(acls), 'ACL')} ({join_names(acls, 2)})"] * bool(acls)
+    effects += [f"{counted(len(tokens), 'delegation token')} would still log in"] * bool(tokens)
+    advice = f"to remove that access too, run {Command(t'user delete {name} --revoke')}"
+    message = f"the name {name} keeps its access: {', and '.join(effects)}"
+    return warning("user-keeps-access", message, advice, user=name, acls=acls, tokens=tokens)
 
 
 def _of_user(name: str, belongings: Sequence[_Belonging], *, is_deleted: bool) -> Consequence:
@@ -111,10 +123,9 @@ def _belongings(
 
     def read[Item](noun: str, items: Callable[[], list[Item]]) -> list[Item]:
         try:
-            return items()
+            return unless_absent(items)
         except LogctlError as error:
-            if error.kafka_name not in _ABSENT and not isinstance(error, NotOffered):
-                doubts[noun] = error.kafka_name or error.message
+            doubts[noun] = error.kafka_name or error.message
             return []
 
     cluster, deadline = session.cluster, session.deadline
@@ -126,18 +137,20 @@ def _belongings(
             argument = "deny_principal" if rule.permission == "deny" else "principal"
             whole_principal = find("acl", "revoke").advised({argument: [rule.principal]}).line
             removal = acl_command("revoke", rule, with_host=True) if has_wanted_acls else whole_principal
-            belongings.setdefault(rule.principal, []).append(_Belonging("ACL", str(rule), removal))
+            acl = _Belonging("ACL", str(rule), removal, rule.permission == "allow")
+            belongings.setdefault(rule.principal, []).append(acl)
     for quota in _remaining(plan, read("quotas", lambda: list_quotas(cluster, deadline))):
         user = dict(quota.subject.parts).get("user")
         if user is not None and f"User:{user}" in principals:
-            belongings.setdefault(f"User:{user}", []).append(_Belonging("quota", str(quota.subject), _unset(quota)))
+            limited = _Belonging("quota", str(quota.subject), _unset(quota), False)
+            belongings.setdefault(f"User:{user}", []).append(limited)
     if not cluster.client.is_anonymous:  # brokers refuse token requests without a login
         expiries = (step.arguments for step in plan.steps if step.action == "token.expire")
         expired = {expiry["token_id"] for expiry in expiries if expiry["period_ms"] < 0}
         for token in read("delegation tokens", lambda: list(list_tokens(cluster, deadline).values())):
             if token.owner in principals and token.token_id not in expired:
                 removal = Command(t"token expire {token.token_id}").line
-                belongings.setdefault(token.owner, []).append(_Belonging("token", token.token_id, removal))
+                belongings.setdefault(token.owner, []).append(_Belonging("token", token.token_id, removal, True))
     return belongings
 
 

@@ -1,21 +1,26 @@
-"""Requests to create or alter users; the password is typed, or read from the place that the operator names."""
+"""Requests to create, alter or delete users, which need a password or a look at the cluster to become operations."""
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from typing import NamedTuple
 
+from logctl.admin.changes.operation import Operation
 from logctl.admin.contexts.session import Session
 from logctl.admin.users.users import (
     DEFAULT_ITERATIONS,
     AlterUser,
     CreateUser,
     Credential,
+    DeleteUser,
     check_name,
     observe_users,
     refuse_unreadable,
     typed_password,
 )
+from logctl.client.connection.link import NotOffered
+from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.input_clock import waiting_for_input
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text
@@ -23,6 +28,7 @@ from logctl.security.secrets import Secret
 
 ASK = "prompt:"
 STDIN = "-"
+_ABSENT = ("SECURITY_DISABLED", "DELEGATION_TOKEN_AUTH_DISABLED")
 
 
 class UserRequest(NamedTuple):
@@ -65,3 +71,46 @@ class UserRequest(NamedTuple):
             return typed_password(read_text(STDIN, max_bytes=SETTINGS_MAX_BYTES).partition("\n")[0])
         refuse_unreadable(self.name, self.password)
         return self.password
+
+
+class DeleteWithAccess(NamedTuple):
+    """Remove a user's allow ACLs, expire its delegation tokens, and delete the user. Deny ACLs and quotas stay, because
+    their removal would give the name more than it had."""
+
+    deletion: DeleteUser
+
+    def check(self) -> None:
+        """Raise UsageError if the user would keep a password."""
+        self.deletion.check()
+        if self.deletion.mechanisms:
+            raise UsageError("--revoke ends all access of the user, so it cannot be combined with --mechanism")
+
+    def resolve(self, session: Session) -> Operation:
+        from logctl.admin.acls.acls import RevokeRules, list_rules
+        from logctl.admin.acls.rules import Filter
+        from logctl.admin.topics.changes import CombinedOperation
+        from logctl.admin.users.tokens import UNSET_MS, ChangeTokenExpiry
+        from logctl.client.admin.tokens import list_tokens
+
+        cluster, deadline, principal = session.cluster, session.deadline, f"User:{self.deletion.name}"
+        if self.deletion.name == "*":  # its principal stands for all users
+            return self.deletion
+        rules = unless_absent(lambda: list_rules(cluster, Filter(), deadline))
+        allowing = tuple(rule for rule in rules if (rule.principal, rule.permission) == (principal, "allow"))
+        operations: list[Operation] = [RevokeRules(allowing)] if allowing else []
+        if not cluster.client.is_anonymous:  # brokers refuse token requests without a login
+            tokens = unless_absent(lambda: list(list_tokens(cluster, deadline).values()))
+            operations += (
+                ChangeTokenExpiry("expire", one.token_id, UNSET_MS) for one in tokens if one.owner == principal
+            )
+        return CombinedOperation(f"delete user {self.deletion.name} with its access", (*operations, self.deletion))
+
+
+def unless_absent[Item](items: Callable[[], list[Item]]) -> list[Item]:
+    """Return the listed ACLs, quotas or tokens, and none on a cluster that does not have such items."""
+    try:
+        return items()
+    except LogctlError as error:
+        if error.kafka_name in _ABSENT or isinstance(error, NotOffered):
+            return []
+        raise

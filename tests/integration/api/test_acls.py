@@ -44,8 +44,8 @@ def test_a_user_does_not_leave_behind_what_an_earlier_step_revokes(kafka, tmp_pa
     kafka.user.create("old", password=api.Secret("oranges")).apply()
     kafka.acl.preset_producer(principal="User:old", topic="old").apply(yes=True, allow=FIRST_AND_LAST)
     (tmp_path / "revoke.yaml").write_text(REVOKE)
-    assert "leaves behind" in kafka.user.delete("old").preview()
-    assert "leaves behind" not in kafka.playbook.run(tmp_path / "revoke.yaml").preview()
+    assert "keeps its access" in kafka.user.delete("old").preview()
+    assert "keeps its access" not in kafka.playbook.run(tmp_path / "revoke.yaml").preview()
 
 
 def test_an_export_claims_no_scope_in_which_topics_may_be_hidden(kafka, node):

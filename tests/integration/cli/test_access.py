@@ -104,14 +104,16 @@ def test_an_address_has_one_quota_in_any_spelling(node: ScramNode) -> None:
     assert "60 connections/s" in node.logctl("quota", "explain", "--ip", "fd00::07").out
 
 
-def test_a_principal_in_place_of_a_quotas_user_causes_a_warning(node: ScramNode) -> None:
-    for verb in (("set", "producer_byte_rate=10MiB", "-y"), ("explain",)):
-        done = node.logctl("quota", *verb, "--user", "User:ann")
-        assert "does not limit the user ann" in done.out + done.err
+def test_a_principal_in_place_of_a_quotas_user_means_that_user(node: ScramNode) -> None:
+    assert node.logctl("quota", "set", "producer_byte_rate=10MiB", "--user", "User:ann").code == 0
+    for user in ("ann", "User:ann"):
+        assert "user=ann" in node.logctl("quota", "explain", "--user", user).out
 
 
 def test_a_client_named_like_the_default_is_exported_as_itself(node: ScramNode, tmp_path: Path) -> None:
-    node.logctl("quota", "set", "--client", "<default>", "producer_byte_rate=10MiB", "-y")
+    literal = "--entity-type", "clients", "--entity-name", "<default>", "--add-config", "producer_byte_rate=10485760"
+    assert node.logctl("apache", "kafka-configs", "--bootstrap-server", node.address, "--alter", *literal).code == 0
+    assert 'client-id="<default>"' in node.logctl("quota", "list").out
     file = tmp_path / "quotas.yaml"
     file.write_text(node.logctl("quota", "export").out)
     assert node.logctl("quota", "import", str(file), "-y").code == 0
@@ -137,13 +139,14 @@ def test_a_deleted_user_names_what_stays_and_the_commands_that_remove_it(node: S
         "quota set request_percentage=50 --user gil --client-defaults",
     ):
         assert node.logctl(*line.split(), "-y").code == 0
-    commands = consequences(node, "user delete gil")["user-leftovers"]["fields"]["commands"]
-    assert "2 ACLs and 1 quota" in " ".join(node.logctl("user", "delete", "gil", "-y").err.split())
+    node.logctl("user", "delete", "gil", "-y", "--allow", "user-keeps-access")
     inherited = consequences(node, "user create gil --password env:P")["user-inherits"]["fields"]
     assert inherited["quotas"] == ["user=gil client-id=<default>"]
     assert "inherits 2 ACLs" in node.logctl("user", "create", "gil", "--password", "env:P", P="secret").err
-    node.logctl("user", "delete", "gil", "-y")
-    for command in commands:
+    leftovers = consequences(node, "user delete gil --revoke")["user-leftovers"]["fields"]
+    assert (len(leftovers["acls"]), len(leftovers["quotas"])) == (1, 1)
+    assert node.logctl("user", "delete", "gil", "--revoke", "-y").code == 0
+    for command in leftovers["commands"]:
         assert node.logctl(*shlex.split(command)[1:], "-y").code == 0
     assert "user-inherits" not in consequences(node, "user create gil --password env:P")
 
@@ -184,7 +187,7 @@ def test_a_state_file_is_assessed_as_a_whole(node: ScramNode, tmp_path: Path) ->
     assert "unknown-resource" not in applied
 
 
-def test_a_token_of_a_deleted_user_is_named_and_still_logs_in(node: ScramNode, tmp_path: Path) -> None:
+def test_a_user_with_a_token_is_deleted_only_together_with_the_token(node: ScramNode, tmp_path: Path) -> None:
     for user in ("chief", "jo"):
         node.logctl("user", "create", user, *PASSWORD, P="secret")
     cluster = f"-b {node.login_address} -X security.protocol=SASL_PLAINTEXT"
@@ -192,8 +195,10 @@ def test_a_token_of_a_deleted_user_is_named_and_still_logs_in(node: ScramNode, t
     creation = f"token create {tmp_path / 'token'} --owner User:jo {login}"
     assert consequences(node, creation)["token-access"]["fields"] == {"owner": "User:jo"}
     assert node.logctl(*creation.split(), P="secret").code == 0
-    [token] = consequences(node, f"user delete jo {login}")["user-leftovers"]["fields"]["tokens"]
-    node.logctl("user", "delete", "jo", "-y")
-    assert node.logctl("topic", "list", *cluster.split(), "--command-config", str(tmp_path / "token")).code == 0
-    assert "token-logins-end" in consequences(node, f"token expire {token} {login}")
+    assert node.logctl(*f"user delete jo {login} -y".split(), P="secret").code == 5
+    with_token = "topic", "list", *cluster.split(), "--command-config", str(tmp_path / "token")
+    assert node.logctl(*with_token).code == 0
+    assert "token-logins-end" in consequences(node, f"user delete jo --revoke {login}")
+    assert node.logctl(*f"user delete jo --revoke {login} -y".split(), P="secret").code == 0
+    assert node.logctl(*with_token).code == 8
     assert "operator-locked-out" in consequences(node, f"user delete chief {login} --allow operator-locked-out")

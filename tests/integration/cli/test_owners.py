@@ -131,7 +131,7 @@ def test_an_unreadable_store_fails_nothing(bob, monkeypatch, error):
         ("topic delete orders prices", ["exists", "exists"]),
         ("acl revoke --principal User:mail --operation read --topic orders", ["exists"]),
         (f"quota set --user mail consumer_byte_rate=2MiB {NO_LOGINS}", ["consumer_byte_rate"]),
-        ("user delete mail", ["exists"]),
+        ("user delete mail --allow user-keeps-access", ["exists"]),
         ("config set --topic orders segment.ms=2d", []),
         ("compact trigger prices", []),
     ],

@@ -34,7 +34,7 @@ EXAMPLES = (
     "quota import quotas.yaml",
     "user create bob --password env:PASSWORD --mechanism SCRAM-SHA-512",
     "user alter alice --password env:PASSWORD --iterations 5000",
-    "user delete bob",
+    "user delete bob --revoke",
     "reassign move orders:0 --to 3,1 --throttle 1GiB",
     "reassign rollback last",
     "reassign move orders:0 --to 2,1",

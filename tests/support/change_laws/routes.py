@@ -37,6 +37,7 @@ _OF_THE_ROUTE = re.compile("revert|drift|declared-in-file")
 _AIMS = dict.fromkeys(
     ("access-kept", "access-kept-by-cluster", "access-open", "access-withheld", "super-user"), "acls-overlap"
 ) | dict.fromkeys(("quota-without-logins", "quota-shadowed"), "quota-unused")
+_AIMS["user-keeps-access"] = "user-leftovers"
 """The unmet aims of a command, each with its kind in an undo or a state file, whose aim is only the recorded state."""
 _OVERRIDE = "--override-rules law"
 _FAILED, _DECLINED, _DENIED = 1, 5, 8

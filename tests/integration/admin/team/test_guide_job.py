@@ -278,7 +278,7 @@ def test_the_records_that_another_client_has_saved_stay(team, state_file):
 @pytest.mark.parametrize(
     ("user", "withdrawal"),
     [
-        ("deleted", "user delete deleted"),
+        ("deleted", "user delete deleted --allow user-keeps-access"),
         ("revoked", "acl revoke --principal User:revoked --operation write --topic shop.revoked"),
         ("denied", "acl grant --deny-principal User:denied --operation write --topic shop.denied"),
     ],
