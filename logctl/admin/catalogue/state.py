@@ -81,7 +81,7 @@ def apply(
         parameters or {},
         pace_or_default(throttle, None, PER_BROKER, allow),
         set_passwords,
-        start_groups or "empty",
+        start_groups or "all",
         on_drift,
         strimzi_users,
         prune=prune,

@@ -33,5 +33,7 @@ NewPartitions = Annotated[
 ]
 StartGroups = Annotated[
     Literal["empty", "all", "none"] | None,
-    Argument("The topic's groups that start at offset 0 in new partitions. Default: empty, those without members."),
+    Argument(
+        "The topic's groups that start at offset 0 in new partitions. Default: all; empty: those without members."
+    ),
 ]

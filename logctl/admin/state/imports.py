@@ -88,7 +88,7 @@ class ApplyFiles(NamedTuple):
     parameters: Mapping[str, str]
     move_limits: MoveLimits
     set_passwords: bool = False
-    start_groups: str = "empty"
+    start_groups: str = "all"
     on_drift: str | None = None
     strimzi_users: bool = False
     needs_passwords: bool = True

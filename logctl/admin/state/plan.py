@@ -101,7 +101,7 @@ class ApplyState(NamedTuple):
     set_passwords: bool = False
     cleanup: Plan = Plan("")
     temporary: TemporarySettings = TemporarySettings()
-    start_groups: str = "empty"
+    start_groups: str = "all"
     last_applied: LastApplied | None = None
     ownership: Ownership | None = None
     on_drift: str | None = None

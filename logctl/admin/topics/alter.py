@@ -54,7 +54,7 @@ class AlterTopic(NamedTuple):
     def _parts(self) -> list[Operation]:
         parts: list[Operation] = []
         if self.total is not None:
-            parts.append(AddPartitions(self.name, self.total, self.assignment, self.start_groups or "empty"))
+            parts.append(AddPartitions(self.name, self.total, self.assignment, self.start_groups or "all"))
         if self.settings:
             parts.append(ChangeSettings(Entity("topic", self.name), self.settings))
         return parts

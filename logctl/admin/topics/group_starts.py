@@ -16,6 +16,7 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from enum import StrEnum
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -39,6 +40,7 @@ from logctl.client.admin.configs import group_values
 from logctl.client.admin.group_kinds import SHARE, STREAMS, Group
 from logctl.client.admin.groups import group_operations
 from logctl.client.admin.offsets import alter_offsets
+from logctl.client.admin.transactions import is_id_denied
 from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.description import Trait, has_trait
@@ -51,9 +53,22 @@ if TYPE_CHECKING:
     from logctl.admin.rules.rules_file import SiteRules
 
 _TRANSACTIONAL_PREFIX: Final = "logctl-offsets-"
+FIRST_RECORDS_SKIPPED: Final = "first-records-skipped"
 _TRANSACTION_TIMEOUT_MS: Final = 10_000
 _RIGHTS_S: Final = 1.0
 _PATIENCE_S: Final = 5.0
+
+
+class Obstacle(StrEnum):
+    """Why a group gets no offset in the new partitions."""
+
+    NOT_WANTED = "no offsets are set"
+    RUNNING = "running"
+    RUNNING_SHARE = "running share group"
+    PROTECTED = "protected by the site's rules"
+    NO_READ = "this user lacks Read on the group or the topic"
+    NO_TRANSACTIONS = "running, and the cluster has no transactions"
+    NO_WRITE = f"running, and this user lacks Write on the transactional ids {_TRANSACTIONAL_PREFIX}*"
 
 
 class TopicGrowth(NamedTuple):
@@ -111,16 +126,26 @@ def _starts_by_itself(session: Session, group: Group) -> bool:
     return False
 
 
-def _obstacle(session: Session, growth: TopicGrowth, group: Group) -> str:
-    """Return why the group gets no offset, or ''."""
+def _obstacle(session: Session, growth: TopicGrowth, group: Group) -> Obstacle | None:
     if growth.start_groups == "none":
-        return "no offsets are set"
+        return Obstacle.NOT_WANTED
     if group.members and (growth.start_groups != "all" or group.kind == SHARE):
-        return "running share group" if group.kind == SHARE else "running"
-    plan = Plan("", steps=(Step(set_offsets.name, "", {}),), cluster_id=session.cluster.cluster_id)
+        return Obstacle.RUNNING_SHARE if group.kind == SHARE else Obstacle.RUNNING
+    cluster = session.cluster
+    plan = Plan("", steps=(Step(set_offsets.name, "", {}),), cluster_id=cluster.cluster_id)
     if rules_refusal(plan, rules_check(session.overriding(None), plan, partial(_protections, group.name))):
-        return "protected by the site's rules"
-    return "" if _may_commit(session, group.name, growth.topic) else "this user lacks Read on the group or the topic"
+        return Obstacle.PROTECTED
+    if not _may_commit(session, group.name, growth.topic):
+        return Obstacle.NO_READ
+    if group.members and not (cluster.offers("InitProducerId") and cluster.offers("TxnOffsetCommit")):
+        return Obstacle.NO_TRANSACTIONS
+    if group.members and cluster.offers("DescribeTransactions") and is_id_denied(cluster, _new_id(), session.deadline):
+        return Obstacle.NO_WRITE
+    return None
+
+
+def _new_id() -> str:
+    return f"{_TRANSACTIONAL_PREFIX}{uuid.uuid4().hex[:12]}"
 
 
 def _protections(group: str, rules: SiteRules) -> Iterator[str]:
@@ -138,7 +163,7 @@ def _may_commit(session: Session, group: str, topic: str) -> bool:
     return True
 
 
-def _grant_command(session: Session) -> str:
+def grant_command(session: Session) -> str:
     """Return the command that lets this user start running groups."""
     access = session.connection_settings.access
     user = access.login.user if access and access.login else None
@@ -159,15 +184,15 @@ class GroupStarter:
 
     def _begin(self, group: Group) -> tuple[TransactionRequests, tuple[int, int]]:
         """Get a producer id for the group's transaction, which can take seconds."""
-        requests = TransactionRequests(self._cluster, f"{_TRANSACTIONAL_PREFIX}{uuid.uuid4().hex[:12]}")
+        requests = TransactionRequests(self._cluster, _new_id())
         try:
             return requests, requests.init_producer_id(_TRANSACTION_TIMEOUT_MS, NO_IDENTITY, self._session.deadline)
         except LogctlError as error:
             kind = AccessDenied if isinstance(error, AccessDenied) else OperationFailed
-            grant = f"have an administrator run `{_grant_command(self._session)}`, " if kind is AccessDenied else ""
+            grant = f"have an administrator run `{grant_command(self._session)}`, " if kind is AccessDenied else ""
             raise kind(
                 f"no partition was added, because the running group {group.name} needs a transaction: {error.message}",
-                f"{grant}stop the group's consumers first, or omit --start-groups",
+                f"{grant}stop the group's consumers first, or accept skipped records with --start-groups empty",
             ) from error
 
     def start(self) -> Iterator[Remains]:
@@ -186,11 +211,11 @@ class GroupStarter:
             self._session.front_end.note(
                 f"set {groups_text(started)} to offset 0 in the new partitions of topic {growth.topic}"
             )
-        fails = growth.start_groups == "all"
+        fails = growth.start_groups == "all" and FIRST_RECORDS_SKIPPED not in self._session.allowed
         for reason, groups in left.items():
             yield Remains(_not_started(growth, reason, groups), fails)
         if self._readers.doubt:
-            yield Remains(unknown_readers(growth, self._readers.doubt), fails)
+            yield Remains(unknown_readers(growth, self._readers.doubt))
 
     def _start_empty(self, group: Group, deadline: Deadline) -> None:
         """Commit the offsets, and repeat that until the coordinator knows the new partitions."""

@@ -60,7 +60,7 @@ class AddPartitions(NamedTuple):
     name: str
     total: int
     assignment: tuple[tuple[int, ...], ...] = ()
-    start_groups: str = "empty"
+    start_groups: str = "all"
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest((self.name,), near=True)

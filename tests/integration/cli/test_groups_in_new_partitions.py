@@ -59,15 +59,15 @@ def test_a_group_without_members_starts_at_zero_by_default(logctl, topic, consum
 
 def test_the_result_gives_the_reset_of_a_running_group(logctl, topic, consumer):
     join(consumer, topic)
-    [left] = grow(logctl, topic)["remaining"]
+    [left] = grow(logctl, topic, "--start-groups", "empty")["remaining"]
     assert new_offset(consumer, topic) == NO_OFFSET
     assert logctl(*shlex.split(left["fields"]["command"])[1:]).code == 0
     assert new_offset(consumer, topic) == 0
 
 
-def test_a_running_group_starts_at_zero_on_request(logctl, topic, consumer):
+def test_a_running_group_starts_at_zero_by_default(logctl, topic, consumer):
     join(consumer, topic)
-    assert "remaining" not in grow(logctl, topic, "--start-groups", "all")
+    assert "remaining" not in grow(logctl, topic)
     assert new_offset(consumer, topic) == 0
 
 

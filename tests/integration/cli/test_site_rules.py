@@ -171,5 +171,7 @@ def test_added_partitions_leave_a_protected_group_alone(site, name):
     site(f"topic create {name}")
     site(f"group reset {name} {name}-free --topic {name} --to-earliest -y")
     write_rules(protected=[{"groups": name}])
-    [left] = json.loads(site(f"topic alter {name} --partitions 2 -y -o json").out)["remaining"]
+    site(f"topic alter {name} --partitions 2 -y", code=5)
+    grown = site(f"topic alter {name} --partitions 2 -y -o json --allow first-records-skipped")
+    [left] = json.loads(grown.out)["remaining"]
     assert left["fields"]["groups"] == [name]

@@ -282,7 +282,7 @@ def test_a_silent_coordinator_is_named_beside_the_readers_that_were_found(logctl
     for kind, words in (
         ("topic-deleted", ("delete", topic)),
         ("records-deleted", ("trim", topic, "--to-latest")),
-        ("readers-unknown", ("alter", topic, "--partitions", "2")),
+        ("unchecked", ("alter", topic, "--partitions", "2", "--allow", "unchecked")),
     ):
         entry = consequences(logctl, "topic", *words)[kind]
         assert entry["severity"] == "warning"

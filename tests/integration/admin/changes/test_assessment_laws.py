@@ -104,8 +104,10 @@ def test_the_owner_of_a_prefix_does_its_daily_work_without_allowing_anything(sit
 
     work("topic create shop.daily --partitions 1")
     site.write("shop.daily", "abcab")
+    # The owner cannot see whether other teams' groups read the topic, and so must say which groups are started.
+    assert site.run("topic alter shop.daily --partitions 2 -y", OWNER, home=OWNER).code == 5
     work(
-        "topic alter shop.daily --partitions 2",
+        "topic alter shop.daily --partitions 2 --start-groups empty",
         "config set --topic shop.daily retention.ms=2d max.message.bytes=500KiB",
         "audit undo last",
         "group reset shop.billing --topic shop.daily --to-earliest",

@@ -6,6 +6,8 @@ import pytest
 from support.allowances import FIRST_ACL, LAST_ACL
 from support.change_laws.operator import Operator
 
+from logctl.admin.groups.unread_records import GroupPositions
+
 pytestmark = pytest.mark.smoke
 
 
@@ -13,9 +15,18 @@ def test_no_offset_is_promised_for_a_group_that_the_user_may_only_describe(logct
     logctl("group reset @ --topic @ --to-earliest -y")
     assert "groups-started" in logctl.consequences("topic alter @ --partitions 3")
     logctl(f"acl grant {FIRST_ACL} --principal User:ANONYMOUS --group @ --operation describe -y")
-    kinds = logctl.consequences("topic alter @ --partitions 3")
+    logctl("topic alter @ --partitions 3 -y", code=5)
+    kinds = logctl.consequences("topic alter @ --partitions 3 --allow first-records-skipped")
     logctl(f"audit undo last {LAST_ACL} -y")
     assert ("groups-started" in kinds, "first-records-skipped" in kinds) == (False, True)
+
+
+def test_a_written_topic_gets_no_partitions_while_its_readers_are_unknown(logctl, monkeypatch):
+    monkeypatch.setattr(GroupPositions, "doubt", "you lack permission")
+    assert "readers-unknown" in logctl.consequences("topic alter @ --partitions 3")
+    logctl.write("a")
+    assert "--allow unchecked" in logctl("topic alter @ --partitions 3 -y", code=5).err
+    logctl("topic alter @ --partitions 3 --start-groups empty -y")
 
 
 def test_more_replicas_than_brokers_are_named_without_the_clusters_validation(logctl):

@@ -101,7 +101,7 @@ def test_growth_leaves_a_group_that_already_reads_a_new_partition(logctl):
     assert logctl.offsets() == {0: 1}
 
 
-def test_growth_starts_a_running_group_only_on_request_and_only_in_time(logctl, monkeypatch):
+def test_growth_starts_a_running_group_only_in_time(logctl, monkeypatch):
     def failures(numbers):
         with open_session(ClusterTarget(logctl.bootstrap), 60) as session:
             return [entry.fails for entry in GroupStarter(session, TopicGrowth(logctl.topic, numbers, "all")).start()]
@@ -112,7 +112,7 @@ def test_growth_starts_a_running_group_only_on_request_and_only_in_time(logctl, 
         consumer.subscribe([logctl.topic], on_revoke=lambda *_: None)  # the member then rejoins only in a poll
         wait_until(lambda: consumer.poll(0) or consumer.assignment(), "the consumer has partitions")
         assert failures(range(1, 2)) == [True]
-        logctl("topic alter @ --partitions 3 -y")
+        logctl("topic alter @ --partitions 3 --start-groups empty -y")
         assert logctl.offsets() == {}
         assert failures(range(2, 3)) == []
         wait_until(logctl.offsets, "the committed offset")

@@ -161,7 +161,7 @@ def test_a_topic_of_coordinators_cannot_grow_on_logctl_nodes(name):
         AddPartitions(name, 2).plan(snapshot(topic(name))._replace(fixes_coordinator_topics=True))
 
 
-@pytest.mark.parametrize(("given", "groups"), [(None, "empty"), ("none", "none")])
+@pytest.mark.parametrize(("given", "groups"), [(None, "all"), ("none", "none")])
 def test_an_alteration_keeps_all_warnings_and_starts_groups_in_new_partitions_only(given, groups):
     seen = snapshot(topic("a", 2)._replace(leaving={1: (2,)}), settings={A: [setting(MS, "9")]})
     plan = judged(AlterTopic("a", 3, ((1,),), {MS: "1"}, given), seen)
