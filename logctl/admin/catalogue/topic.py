@@ -92,8 +92,8 @@ def list_(
     message.timestamp.type=LogAppendTime. Readers are groups: a consumer that commits no offsets is not seen.
 
     --idle does not list the topics that it cannot judge, such as topics that were never written, and names them with
-    the reason. It cannot notice records that were written with old timestamps, unless they arrive during --for or
-    contradict the retention.
+    the reason. It cannot notice records that were written with old timestamps, unless they arrive during --for,
+    contradict the retention, or reached a logctl node in the last five minutes.
     """
     from logctl.admin.changes.snapshot import moves_if_lagging
     from logctl.admin.topics.topics import describe_topics, list_topics

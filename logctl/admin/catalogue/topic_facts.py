@@ -86,7 +86,7 @@ class TopicActivityFacts(TopicUse):
 def _activity_facts(session: Session, topics: list[TopicUsageFacts]) -> list[TopicActivityFacts]:
     from logctl.admin.topics.idle_topics import topic_uses
 
-    uses = topic_uses(session, {topic["name"]: topic for topic in topics}, since_ms=0)
+    uses = topic_uses(session, {topic["name"]: topic for topic in topics}, since_ms=0, watch_s=2.0)
     return [{"name": name, **use} for name, use in uses.items()]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
+from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.retention import remote_only_text
@@ -23,7 +23,7 @@ from logctl.admin.plugins import group_prefixes
 from logctl.admin.topics.changes import CREATED_EMPTY
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topic_use import last_use_ms
-from logctl.admin.topics.topic_writers import recent_writes
+from logctl.admin.topics.topic_writers import observed_writes, recent_writes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import memberless_text
 from logctl.client.admin.partition_offsets import edges
@@ -37,6 +37,7 @@ _TOPICS_SHOWN: Final = 20
 _TOPICS_PER_BATCH: Final = 200
 _READERS_SHOWN: Final = 5
 _READERS_SHOWN_MIN: Final = 2
+_WATCH_S: Final = 0.5
 _COMMITS_TIMEOUT_S: Final = 2.0
 _RECENT_COMMIT_MS: Final = 300_000
 _WRITER_EFFECTS: Final = {
@@ -123,6 +124,18 @@ def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:
         effect = _WRITER_EFFECTS[auto_create]
         message = f"topic {topic} was written {age} ago; a producer that still runs {effect}"
         yield warning("topic-written", message, topic=topic, auto_create=auto_create, effect=effect, **writes._asdict())
+
+
+@notes_only
+def backdated_write_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the deleted topics that have a writer, but no timestamp of the last minute."""
+    topics = [step.arguments["name"] for step in plan.steps if step.action == "topic.delete"][:_TOPICS_SHOWN]
+    held = _held(session, [topic for topic in topics if topic not in TEAM_TOPICS]) if topics else {}
+    spans = {place: span for spans in held.values() for place, span in spans.items() if span[0] < span[1]}
+    quiet = {topic for topic, _ in spans} - recent_writes(session.cluster, spans, session.deadline).keys()
+    for topic, written_ms in sorted(observed_writes(session, quiet, _WATCH_S).items()):
+        when = "is being written" if now_ms() - written_ms < 1000 else "was written in the last minutes"
+        yield note("topic-writer", f"topic {topic} {when}", topic=topic)
 
 
 def trimmed_log_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:

@@ -29,25 +29,30 @@ from logctl.admin.configs.losses import (
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.topic_budget import estimated_in_time
 from logctl.admin.groups.unread_records import GroupPositions
-from logctl.admin.listings.units import size_text
+from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
+from logctl.admin.records.offsets import default_when
 from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, remote_parts, tier_status
 from logctl.client.admin.configs import topic_configs
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, leaders_of
 from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.reading import connect_ahead, one_reading, together
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.tier.names import TOPIC_SWITCH
+from logctl.wire.special_timestamps import MAX_TIMESTAMP
 
 _TOPICS_ASSESSED: Final = 5
 _LOW_LIMITS: Final = {"retention.ms": SHORT_RETENTION_MS, "retention.bytes": 100 << 20}
 """Below these values, a preview says that new records are deleted too."""
+_FAR_AHEAD_MS: Final = 300_000
 _SOON_MS: Final = 300_000
 """Records with a retention.ms up to the default interval of the retention checks count as deleted now."""
 
@@ -85,6 +90,30 @@ def retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence
     yield from consequences
     if rest := topics[limit:]:
         yield unknown(f"what the new retention deletes of {join_names(rest)} was not estimated", topics=rest)
+
+
+@notes_only
+def held_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the records with a future timestamp. Retention by time deletes neither their segment nor a later one."""
+    limits = _new_limits((entry for entry in plan.transitions if entry.after.name in plan.topics_losing_records), "")
+    topics = [topic for topic in limits if "retention.ms" in limits[topic]][:_TOPICS_ASSESSED]
+    cluster, deadline = session.cluster, session.deadline
+    if not topics or default_when(cluster, deadline) != MAX_TIMESTAMP:
+        return
+    described = cluster.refresh(deadline, topics).topics
+    places = [(topic.name, entry.partition_index) for topic in described for entry in topic.partitions]
+    newest, now_ms = spots_at(cluster, places, MAX_TIMESTAMP, False, deadline).found, int(time.time() * 1000)
+    future = [(place, spot) for place, spot in sorted(newest.items()) if spot.timestamp_ms > now_ms + _FAR_AHEAD_MS]
+    for (topic, number), (offset, timestamp_ms, _) in future[:_TOPICS_ASSESSED]:
+        wait = duration_text(timestamp_ms + limits[topic]["retention.ms"] - now_ms)
+        message = (
+            f"the record at offset {offset} of {topic}:{number} has the future timestamp {time_text(timestamp_ms)}, so "
+            f"retention.ms deletes neither its segment nor any later record for {wait}"
+        )
+        trim = Command(t"topic trim {f'{topic}:{number}'} --before-offset {offset + 1}")
+        advice = f"to delete the records up to that one, run {trim}"
+        fields = {"topic": topic, "partition": number, "offset": offset, "timestamp_ms": timestamp_ms}
+        yield note("retention-held", message, advice, **fields)
 
 
 def unused_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:

@@ -13,7 +13,7 @@ from logctl.admin.changes.effect import Effect, StepContext, TopicChange, on_eac
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo, merge_plans
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
+from logctl.admin.changes.snapshot import Observe, Resource, Snapshot, SnapshotRequest, Topic, merged
 from logctl.admin.configs.effects import topic_effects
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.contexts.session import Session
@@ -32,7 +32,7 @@ from logctl.client.admin.topics import (
 )
 from logctl.client.deadline import Deadline, wait_until
 from logctl.client.description import refuse_broken_api
-from logctl.client.names import check_name, refuse_patterns, unknown_topics
+from logctl.client.names import check_name, near_names, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import AlreadyExists, LogctlError, StalePlan, UsageError
 from logctl.tier.names import METADATA_TOPIC
@@ -199,6 +199,18 @@ def _creation_effects(arguments: CreateTopicArguments, context: StepContext) -> 
         yield from topic_effects(transition)
 
 
+def refuse_colliding_names(plan: Plan, session: Session, observe: Observe) -> Plan:
+    """Raise UsageError if the plan creates two topics whose names Kafka takes for equal. Brokers validate each step
+    alone, so they would refuse the second topic only after the first was created."""
+    first: dict[str, str] = {}
+    for name in (step.arguments["name"] for step in plan.steps if step.action == create.name):
+        if (other := first.setdefault(name.replace(".", "_"), name)) != name:
+            raise UsageError(
+                f"topic {name} collides with {other}: Kafka treats '.' and '_' as equal", "rename one of the two topics"
+            )
+    return plan
+
+
 def _created_topic(arguments: CreateTopicArguments) -> TopicChange:
     return TopicChange(created=arguments)
 
@@ -221,8 +233,19 @@ def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outc
     error = result if isinstance(result, LogctlError) else None
     if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
         error.hint = PENDING_HINT
+    if error is not None and error.kafka_name == "INVALID_CONFIG":
+        error.hint = _near_setting(session, creation) or error.hint
     explain_placement([error], session.cluster, session.deadline)
     return {Resource("topic", name): error}
+
+
+def _near_setting(session: Session, creation: TopicCreation) -> str:
+    """Return a hint for a setting that topics do not have. A validation without settings lists those that they have."""
+    bare = creation._replace(settings={})
+    listed = create_topics(session.cluster, [bare], session.deadline, validate_only=True).get(creation.name)
+    known = listed.settings.values if isinstance(listed, CreatedTopic) else {}
+    near = [other for name in creation.settings if name not in known for other in near_names(name, known)]
+    return f"did you mean the setting {' or '.join(near)}?" if near else ""
 
 
 # -- deleting --------------------------------------------------------------------------------------------------------

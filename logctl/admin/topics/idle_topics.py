@@ -1,4 +1,4 @@
-"""Which topics have been neither written nor read for a time, as `topic_use.py` judges and a short watch confirms."""
+"""Which topics have been neither written nor read for a time, as `topic_use.py` judges."""
 
 from __future__ import annotations
 
@@ -9,11 +9,10 @@ from typing import NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.commit_times import GroupActivity, group_activity
-from logctl.admin.listings.wording import counted
 from logctl.admin.topics.service_topics import protected_topics
 from logctl.admin.topics.topic_use import TopicUse, UseDoubt, doubt_since, topic_use
+from logctl.admin.topics.topic_writers import observed_writes
 from logctl.admin.topics.usage_listing import TopicUsage
-from logctl.client.admin.partition_offsets import edges
 
 
 class IdleTopics(NamedTuple):
@@ -30,17 +29,19 @@ def idle_topics(
     """Return the topics without a write or a commit in the last `span_s`, without a running reader, and without growth
     in the next `watch_s`."""
     since_ms = max(0, int((time.time() - span_s) * 1000))
-    uses = topic_uses(session, {topic.name: usage[topic.name] for topic in topics if not topic.internal}, since_ms)
+    uses = topic_uses(
+        session, {topic.name: usage[topic.name] for topic in topics if not topic.internal}, since_ms, watch_s
+    )
     doubts = {name: doubt_since(use, since_ms) for name, use in uses.items() if use["last_use_ms"] < max(1, since_ms)}
-    idle = [topic for topic in topics if doubts.get(topic.name) == ""]
-    growing = _growing(session, idle, watch_s) if idle else set()
     unchecked = {topic: doubt for topic, doubt in doubts.items() if doubt}
-    return IdleTopics([topic.name for topic in idle if topic.name not in growing], unchecked)
+    return IdleTopics([topic.name for topic in topics if doubts.get(topic.name) == ""], unchecked)
 
 
-def topic_uses(session: Session, usage: Mapping[str, TopicUsage], since_ms: int) -> dict[str, TopicUse]:
-    """Return the use of each topic. The groups' records are searched from `since_ms`, and only for topics that show no
-    use since then. Services read their own topics outside of groups, so those are always in use."""
+def topic_uses(session: Session, usage: Mapping[str, TopicUsage], since_ms: int, watch_s: float) -> dict[str, TopicUse]:
+    """Return the use of each topic. Only for the topics that show no use since `since_ms` are the groups' records
+    searched, and the end offsets watched for `watch_s`.
+
+    Services read their own topics outside of groups, so those are always in use."""
     now_ms, unsearched = int(time.time() * 1000), GroupActivity({}, {}, set())
     uses = {name: topic_use(name, usage[name], unsearched, now_ms) for name in usage}
     quiet = [name for name, use in uses.items() if use["last_use_ms"] < (since_ms or now_ms)]
@@ -53,18 +54,8 @@ def topic_uses(session: Session, usage: Mapping[str, TopicUsage], since_ms: int)
             uses[name]["last_use_ms"] = now_ms
         else:
             uses[name]["doubts"].insert(0, UseDoubt(reason=state.reason, at_ms=None, hides_writes=False))
+    unused = [name for name in quiet if uses[name]["last_use_ms"] < (since_ms or now_ms)]
+    watched = [name for name in unused if not (since_ms and doubt_since(uses[name], since_ms))]
+    for name, written_ms in observed_writes(session, watched, watch_s).items():
+        uses[name]["last_use_ms"] = max(uses[name]["last_use_ms"], written_ms)
     return uses
-
-
-def _growing(session: Session, topics: Sequence[Topic], watch_s: float) -> set[str]:
-    partitions = {topic.name: range(len(topic.partitions)) for topic in topics}
-    before = edges(session.cluster, partitions, session.renewed().deadline, first=False)
-    until_s = time.monotonic() + watch_s
-    with session.front_end.progress() as show:
-        while (left_s := until_s - time.monotonic()) > 0 and not (deadline := session.renewed().deadline).expired:
-            show(f"watching {counted(len(topics), 'topic')} for writes, {left_s:.0f} s left")
-            deadline.pause(min(1.0, left_s))
-    after = edges(session.cluster, partitions, session.renewed().deadline, first=False)
-    for error in (before.failures | after.failures).values():
-        raise error
-    return {topic for topic in partitions if before.end.of(topic) != after.end.of(topic)}

@@ -7,6 +7,7 @@ import time
 from types import SimpleNamespace
 from unittest.mock import Mock
 
+import pytest
 from confluent_kafka import Producer, TopicPartition
 from integration.cli.test_group_consequences import member
 from integration.cli.test_topic_consequences import DAY_MS, commit, write_old_records
@@ -107,6 +108,13 @@ def test_a_topic_names_its_readers_with_their_lag_in_that_topic(logctl, topic):
     assert "no members, last commit" in logctl("topic", "delete", topic, "--dry-run").out
 
 
+@pytest.fixture
+def writers_forgotten(monkeypatch):
+    """Take the writers that a node reports for as old as the records that these tests write."""
+    monkeypatch.setattr("logctl.admin.topics.topic_writers._REPORTED_MS", 40 * DAY_MS)
+
+
+@pytest.mark.usefixtures("writers_forgotten")
 def test_a_topic_is_idle_only_if_its_writes_and_readers_show_that(logctl, bootstrap, name):
     ages_ms = dict.fromkeys(["old", "read", "committed", "overdue", "connect-status"], 40 * DAY_MS)
     ages_ms |= {"emptied": 0, "new": 0, "future": -1_800_000, "seconds": int(time.time() * 999)}
@@ -129,6 +137,7 @@ def test_an_old_commit_at_the_end_proves_that_a_topic_is_idle(logctl, topic):
     assert [entry["name"] for entry in idle(logctl, topic, "1ms")["topics"]] == [topic]
 
 
+@pytest.mark.usefixtures("writers_forgotten")
 def test_a_write_with_an_old_timestamp_is_seen_while_the_topic_is_watched(logctl, bootstrap, name, monkeypatch):
     make_topic(logctl, name, "--config", "retention.ms=-1")
     write_old_records(bootstrap, name, "a", 40 * DAY_MS)
@@ -138,7 +147,7 @@ def test_a_write_with_an_old_timestamp_is_seen_while_the_topic_is_watched(logctl
         write_old_records(bootstrap, name, "a", 40 * DAY_MS)
         return offsets
 
-    monkeypatch.setattr("logctl.admin.topics.idle_topics.edges", edges_then_write)
+    monkeypatch.setattr("logctl.admin.topics.topic_writers.edges", edges_then_write)
     assert idle(logctl, name, "30d")["topics"] == []
 
 

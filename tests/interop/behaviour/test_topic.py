@@ -100,9 +100,10 @@ def test_what_the_cluster_refuses_is_refused_by_name_in_earnest_and_in_rehearsal
 def test_of_three_topics_one_that_is_refused_leaves_the_others(
     logctl: Logctl, fresh: Fresh, reference: ReferenceClients, cluster: MatrixCluster
 ) -> None:
-    """Names that collide in metrics ('.' and '_') are refused by Apache Kafka when the second is created."""
+    """The cluster refuses a name that collides in metrics ('.' and '_') with that of an existing topic."""
     base = fresh("collide")
-    names = [f"{base}.x", f"{base}_x", f"{base}.y"]
+    logctl("topic", "create", f"{base}.x")
+    names = [f"{base}.w", f"{base}_x", f"{base}.y"]
     done = logctl("topic", "create", *names, code=4)
     assert "INVALID_TOPIC_EXCEPTION" in done.err
     assert [name in reference.admin.list_topics() for name in names] == [True, False, True]

@@ -77,7 +77,11 @@ def test_unknown_readers_make_a_loss_a_warning(logctl, monkeypatch):
     for doubt, severity in (("", "note"), ("you lack permission", "warning")):
         monkeypatch.setattr(GroupPositions, "doubt", doubt)
         for line in ("topic delete @", "topic trim @ --to-latest"):
-            [row] = (row for row in logctl.consequences(line).values() if row["source"] == "estimate")
+            [row] = (
+                row
+                for row in logctl.consequences(line).values()
+                if row["kind"].endswith("-deleted") and row["source"] == "estimate"
+            )
             assert (row["severity"], row["fields"]["records"]) == (severity, 2)
 
 

@@ -34,8 +34,8 @@ def test_a_write_a_commit_a_reader_or_a_service_keeps_a_topic_in_use(monkeypatch
     held = {"t": SimpleNamespace(is_certain=facts["is_certain"], reason="a service")} if "is_certain" in facts else {}
     commits = {("g", "t"): facts.get("committed_ms", SINCE_MS - 1)}
     activity = SimpleNamespace(commits_ms=commits, changed={}, searched=facts.get("searched", {"g"}))
-    growing = {"t"} if "growing" in facts else set()
-    fix_results(monkeypatch, idle_topics, protected_topics=held, group_activity=activity, _growing=growing)
+    growing = {"t": NOW_MS} if "growing" in facts else {}
+    fix_results(monkeypatch, idle_topics, protected_topics=held, group_activity=activity, observed_writes=growing)
     monkeypatch.setattr(idle_topics, "time", SimpleNamespace(time=lambda: NOW_MS / 1000))
     found = idle_topics.idle_topics(
         offline_session(), [Topic("t", b"", "internal" in facts, ())], {"t": usage}, 1000, 0
@@ -82,6 +82,6 @@ def test_commits_are_searched_without_a_limit_or_for_a_topic_that_is_quiet_since
     reader = {"group": "g", "last_commit_ms": None, "running": False, "at_end": True}
     usage = {"readers": [reader], "readers_complete": True, "application": None, "last_write_ms": SINCE_MS}
     activity = SimpleNamespace(commits_ms={("g", "t"): NOW_MS - 1}, changed={}, searched={"g"})
-    fix_results(monkeypatch, idle_topics, protected_topics={}, group_activity=activity)
+    fix_results(monkeypatch, idle_topics, protected_topics={}, group_activity=activity, observed_writes={})
     monkeypatch.setattr(idle_topics, "time", SimpleNamespace(time=lambda: NOW_MS / 1000))
-    assert idle_topics.topic_uses(offline_session(), {"t": usage}, since_ms)["t"]["last_use_ms"] == last_use_ms
+    assert idle_topics.topic_uses(offline_session(), {"t": usage}, since_ms, 0)["t"]["last_use_ms"] == last_use_ms

@@ -14,6 +14,12 @@ from support.waiting import wait_until
 REPLICAS = [(1, 2, 3), (2, 3, 1), (3, 1, 2)]
 
 
+@pytest.fixture(autouse=True)
+def writers_forgotten(monkeypatch):
+    """Take the writers that a node reports for older than the records that these tests write."""
+    monkeypatch.setattr("logctl.admin.topics.topic_writers._REPORTED_MS", 40 * DAY_MS)
+
+
 @pytest.fixture
 def name(untidy):
     """A name for a group and for topics. The topics that begin with it are deleted afterwards."""
