@@ -48,6 +48,7 @@ _BROKERS: Final = "use --bootstrap-server HOST:PORT instead"
 _RESET_OFFSET: Final = "reset consumer-group-offset|cgo|offset|offsets"
 _ACL_LISTS: Final = ("--topic", "--group", "--transactional-id", "--operation", "--allow-host", "--deny-host")
 _LIMITS: Final = ("producer-byte-rate", "consumer-byte-rate", "request-percentage", "controller-mutation-rate")
+_REBALANCE: Final = _use("reassign plan --balance bytes", "partition elect --preferred --all")
 _BY_TOPIC: Final = _use("reassign plan --topic TOPIC --to-brokers LIST")
 _TRIM: Final = _use("topic trim TOPIC:PARTITION --before-offset OFFSET")
 _OFFSET: Final = ByValue(
@@ -271,7 +272,8 @@ _ROWS: Final[dict[str, Meaning]] = {
     "user create|alter -p|--new-password": "--password",
     "user create|alter -i": "--iterations",
     # Brokers and partitions.
-    "rebalance|balance": _use("reassign plan --balance bytes", "partition elect --preferred --all"),
+    "rebalance|balance": _REBALANCE,
+    "cluster rebalance|balance": _REBALANCE,
     "reassign generate": _BY_TOPIC,
     "leader-election": _use("partition elect"),
     "leader|leaders elect|election": "partition elect",

@@ -40,6 +40,7 @@ class Trait(Enum):
     USER_QUOTAS = "quotas for users"
     UNLIMITED_FIRST_BATCH = "delivering a batch that is larger than a consumer's quota"
     FIXED_COORDINATOR_TOPICS = "protecting the partition counts of the coordinators' topics"
+    MOVES_BESIDE_CORDONS = "moving a partition that keeps a replica on a cordoned broker"
     SHARE_START_AT_ZERO = "starting share groups at offset 0 of added partitions"
     FITTED_INTERNAL_FACTORS = "lowering the default replication factor of internal topics to the cluster's size"
 

@@ -12,7 +12,11 @@ from logctl.admin.effects.compaction import (
     triggered_size_consequences,
 )
 from logctl.admin.effects.dead_letters import dead_letter_consequences
-from logctl.admin.effects.deletions import deleted_topic_consequences, trimmed_log_consequences
+from logctl.admin.effects.deletions import (
+    backdated_write_consequences,
+    deleted_topic_consequences,
+    trimmed_log_consequences,
+)
 from logctl.admin.effects.delivery_limit import delivery_limit_consequences
 from logctl.admin.effects.elections import preferred_election_consequences, unclean_election_consequences
 from logctl.admin.effects.features import feature_consequences
@@ -21,6 +25,7 @@ from logctl.admin.effects.new_partitions import new_partition_consequences
 from logctl.admin.effects.receiving_brokers import elected_retention_consequences, moved_retention_consequences
 from logctl.admin.effects.retention import (
     disabled_tiering_consequences,
+    held_retention_consequences,
     local_retention_consequences,
     retention_consequences,
     unused_retention_consequences,
@@ -35,6 +40,7 @@ from logctl.admin.effects.topics import (
     write_tolerance_consequences,
 )
 from logctl.admin.moves.consequences import broker_load_consequences, moved_replica_consequences
+from logctl.admin.moves.cordons import lifted_cordon_consequences
 
 _OF_SETTINGS_FILES: Final = (
     broker_setting_consequences,
@@ -57,6 +63,7 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
         broker_setting_consequences,
         write_tolerance_consequences,
         retention_consequences,
+        held_retention_consequences,
         begun_compaction_consequences,
         compaction_consequences,
         batch_limit_consequences,
@@ -68,7 +75,12 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
     "machine": _OF_SETTINGS_FILES,
     "settings": _OF_SETTINGS_FILES,
     "partition": (preferred_election_consequences, unclean_election_consequences, elected_retention_consequences),
-    "replicas": (moved_replica_consequences, moved_retention_consequences, broker_load_consequences),
+    "replicas": (
+        moved_replica_consequences,
+        moved_retention_consequences,
+        lifted_cordon_consequences,
+        broker_load_consequences,
+    ),
     "tier": (retention_consequences, local_retention_consequences),
     "topic": (
         new_partition_consequences,
@@ -76,7 +88,9 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
         application_topic_consequences,
         dead_letter_consequences,
         deleted_topic_consequences,
+        backdated_write_consequences,
         retention_consequences,
+        held_retention_consequences,
         unused_retention_consequences,
         disabled_tiering_consequences,
         new_topic_consequences,

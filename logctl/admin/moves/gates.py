@@ -87,7 +87,7 @@ def _other_runs(snapshot: Snapshot, own: Collection[TopicPartition]) -> Iterator
 
 def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Collection[int]) -> Iterator[Consequence]:
     """Yield the gates for replicas that are down or behind. Replicas that the moves remove do not count, nor do the
-    offline partitions of a broker that the moves replace."""
+    other partitions of a stopped broker that the moves leave."""
     after = {move.place: move.after for move in moves}
     kept = [(one, after.get(one.place, one.target)) for one in partitions]
     if down := sorted({broker for replicas in after.values() for broker in replicas if broker not in running}):
@@ -98,13 +98,8 @@ def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Coll
             brokers=down,
         )
     leaving = {broker for move in moves for broker in move.removing}
-    unmoved = [one for one in partitions if one.place not in after and {*one.target}.difference(running)]
-    unmoved = [
-        one
-        for one in unmoved
-        if one.partition.leader is not None or not leaving.issuperset({*one.target}.difference(running))
-    ]
-    if others := sorted({broker for one in unmoved for broker in one.target if broker not in running} - {*down}):
+    unmoved = [one for one in partitions if one.place not in after and {*one.target}.difference(running, leaving)]
+    if others := sorted({broker for one in unmoved for broker in one.target}.difference(running, leaving, down)):
         sentence = f"brokers that hold partitions outside this reassignment are down: {first_names(map(str, others))}"
         yield warning("broker-down", f"{sentence} ({_names(unmoved)})", _START_BROKERS, brokers=others)
     behind = [one for one, replicas in kept if any(broker in running and broker in replicas for broker in one.lagging)]

@@ -87,10 +87,10 @@ class ListedReassignmentPlan(TypedDict):
     risks: list[str]
     brokers: list[BrokerBeforeAfter]
     worst_topic_before: Annotated[
-        ListedUnevenTopic | None, "the least evenly spread topic before the moves; null: every topic is spread evenly"
+        ListedUnevenTopic | None, "the least evenly spread topic before the moves; null: the selected topics are even"
     ]
     worst_topic_after: Annotated[
-        ListedUnevenTopic | None, "the least evenly spread topic after the moves; null: every topic is spread evenly"
+        ListedUnevenTopic | None, "the least evenly spread topic after the moves; null: the selected topics are even"
     ]
     consequences: Annotated[list[ListedConsequence], "what the moves mean for replication factors, racks and disks"]
     moves: list[PlannedReplicas]
@@ -99,7 +99,7 @@ class ListedReassignmentPlan(TypedDict):
 
 def _spread_text(topic: ListedUnevenTopic | None) -> str:
     if topic is None:
-        return "every topic is spread evenly over the brokers"
+        return "the selected topics are spread evenly over the brokers that may hold them"
     if furthest := topic["by_capacity"]:
         replicas = (
             f"broker {furthest['broker']} holds {counted(furthest['replicas'], 'replica')} "

@@ -85,8 +85,8 @@ def _cordon_warnings(
     lifted = {broker.name for broker in lifted_cordons(plan)}
     for broker in sorted(added & cordoned_brokers(facts_of(snapshot).log_dirs)):
         if str(broker) not in lifted:
-            message = f"broker {broker} is cordoned, so the cluster may refuse the move"
-            yield warning("cordon-stays", message, lifting_advice(broker), brokers=[broker])
+            message = f"broker {broker} is cordoned, so the cluster would refuse to give it replicas"
+            yield warning("broker-cordoned", message, lifting_advice(broker), brokers=[broker])
 
 
 def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:

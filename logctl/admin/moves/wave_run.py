@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Final
 
 from logctl.admin.changes.action import ResumedStep, action
@@ -35,6 +35,7 @@ from logctl.admin.listings.units import rate_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
+from logctl.admin.moves.cordons import cordons_lifted, obstructing_cordons
 from logctl.admin.moves.estimate import STUCK_AFTER_S
 from logctl.admin.moves.facts import present_room
 from logctl.admin.moves.gates import disk_gate
@@ -184,18 +185,24 @@ class _WaveRun:
                 )
 
     def _start(self) -> None:
-        """Start the wave's moves. The controller learns only with the broker's next heartbeat that a cordon is
-        removed."""
-        patience, backoff = self._deadline.at_most(_HEARTBEATS_S), Backoff()
+        """Start the wave's moves, and lift the cordons that are in their way only by the cluster's rule."""
         self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
-        while not patience.expired and any(map(_is_cordon_refusal, self._outcomes.values())):
-            backoff.pause(patience)
-            self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
+        if any(map(_is_cordon_refusal, self._outcomes.values())):
+            brokers = obstructing_cordons(self._session, [(move.before, move.after) for move in self._wave()[0]])
+            with cordons_lifted(self._session, brokers) if brokers else nullcontext():
+                self._repeat_start()
         explain_placement(self._outcomes.values(), self._cluster, self._deadline)
         self._open = {place for place, error in self._outcomes.items() if error is None}
         for place, error in self._outcomes.items():
             if error is not None and error.kafka_name == "UNKNOWN_TOPIC_OR_PARTITION":
                 self._outcomes[place] = None  # the verification reports the deleted topic
+
+    def _repeat_start(self) -> None:
+        """Repeat the request: the controller learns of a lifted cordon only with the broker's next heartbeat."""
+        patience, backoff = self._deadline.at_most(_HEARTBEATS_S), Backoff()
+        while not patience.expired and any(map(_is_cordon_refusal, self._outcomes.values())):
+            backoff.pause(patience)
+            self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
 
     def _wait(self) -> Iterator[Event]:
         monitor, backoff, total = MoveMonitor(), Backoff(), len(self._open)

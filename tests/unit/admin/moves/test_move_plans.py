@@ -219,7 +219,7 @@ def test_the_summary_shows_the_spread_and_does_not_repeat_the_copied_bytes():
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
         "the cluster reports no disk capacities, so all brokers have equal shares",
         "before: brokers differ most in topic a, by 2 replicas and 1 leader",
-        "after: every topic is spread evenly over the brokers",
+        "after: the selected topics are spread evenly over the brokers that may hold them",
     )
 
 
@@ -373,7 +373,7 @@ def test_plans_and_files_compare_topics_with_the_same_shares_by_capacity():
     for report in reports_on_unequal_disks():
         assert summary_lines(report)[:2] == (
             "before: topic a is the least even: broker 1 holds 4 replicas for a share of 2.0 by capacity",
-            "after: every topic is spread evenly over the brokers",
+            "after: the selected topics are spread evenly over the brokers that may hold them",
         )
 
 
