@@ -35,7 +35,7 @@ from logctl.admin.compaction.replicas import (
     replica_sizes,
     uncompacted_replicas,
 )
-from logctl.admin.compaction.segment_roll import MarkerWriter, marker_obstacle
+from logctl.admin.compaction.segment_roll import MarkerWriter, Tombstones, marker_obstacle, write_tombstones_to
 from logctl.admin.compaction.superseded import find_uncompacted, find_uncompacted_followers
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
@@ -79,6 +79,8 @@ class RestoreSettingsArguments(TypedDict):
 class HurryArguments(RestoreSettingsArguments):
     places: list[list[Any]]  # [topic, partition]
     closes_segments: NotRequired[bool]
+    tombstones: NotRequired[Tombstones]
+    """In an erasure: writing these again closes the segments, without a marker."""
 
 
 def compaction_of(topic: str) -> Resource:
@@ -180,7 +182,9 @@ def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) 
         checked = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), True)
         return {compaction_of(entity.name): error for entity, error in checked.items()}
     partitions = [(str(topic), int(number)) for topic, number in arguments["places"]]
-    return _trigger(session, partitions, before, arguments.get("closes_segments", False))
+    return _trigger(
+        session, partitions, before, arguments.get("closes_segments", False), arguments.get("tombstones", [])
+    )
 
 
 def _edits(settings: Mapping[str, TopicSettings]) -> ConfigArguments:
@@ -188,7 +192,11 @@ def _edits(settings: Mapping[str, TopicSettings]) -> ConfigArguments:
 
 
 def _trigger(
-    session: Session, partitions: Sequence[TopicPartition], before: Mapping[str, TopicSettings], closes_segments: bool
+    session: Session,
+    partitions: Sequence[TopicPartition],
+    before: Mapping[str, TopicSettings],
+    closes_segments: bool,
+    tombstones: Tombstones,
 ) -> RunningAction:
     cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline, list(before))
@@ -200,9 +208,9 @@ def _trigger(
         changed = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), False)
         if not all(changed.values()):
             yield Progressed("replica", 0, len(replicas), 0, sum(sizes.first.values()))
-            if closes_segments:
+            if closes_segments or tombstones:
                 accepted = [place for place in partitions if not changed[Entity("topic", place[0])]]
-                closes_segments = yield from _close_segments(cluster, accepted, deadline)
+                closes_segments = yield from _close_segments(session, accepted, tombstones)
             rolled = Deadline((0 if closes_segments else _ROLL_S) + 2 * backoff_s + 1)
             yield from _wait_for_cleaner(cluster, len(replicas), sizes, backoff_s, rolled, deadline)
     finally:
@@ -236,19 +244,23 @@ def _trigger(
 
 
 def _close_segments(
-    cluster: Cluster, partitions: Sequence[TopicPartition], deadline: Deadline
+    session: Session, partitions: Sequence[TopicPartition], tombstones: Tombstones
 ) -> Generator[Event, None, bool]:
-    """Wait until every active segment is older than the temporary segment.ms, and then write the markers. Return
-    False, after a warning, if the markers cannot be written."""
+    """Wait until every active segment is older than the temporary segment.ms, and then write the tombstones, or else
+    markers. Return False, after a warning, if they cannot be written."""
+    deadline = session.deadline
     wait = Deadline(_ROLL_S + _POLL_S, whole=deadline)
     try:
-        markers = MarkerWriter(cluster, deadline)
+        markers = None if tombstones else MarkerWriter(session.cluster, deadline)
         while not wait.expired:
             wait.pause(_POLL_S)
         deadline.renew()
         if not deadline.cancelled:
-            markers.write(partitions, deadline)
-            deadline.pause(_MARKER_DELAY_S)
+            if markers:
+                markers.write(partitions, deadline)
+                deadline.pause(_MARKER_DELAY_S)
+            else:
+                write_tombstones_to(session.cluster, partitions[0][0], tombstones, deadline)
     except LogctlError as error:
         for topic in by_topic(partitions):
             message = f"the active segments of topic {topic} were not closed: {error.message}"
@@ -294,17 +306,22 @@ def _why_left(session: Session, topic: str, numbers: Sequence[int], closes_segme
     configs = describe_settings(session.cluster, Entity("topic", topic), session.deadline, (_LAG,))
     has_lag = any(config.name == _LAG and config.value != "0" for config in configs)
     if not closes_segments:
-        chosen = [word for number in numbers for word in ("--partition", number)] if len(numbers) <= 10 else []
         reason = "this cluster does not compact the active segment" + f" or records younger than {_LAG}" * has_lag
-        closing = f"run: {Command(t'compact trigger {topic} {chosen} --close-segments').line}"
-        if obstacle := marker_obstacle(session.cluster, [topic], session.deadline):
-            reason += f", and {obstacle.reason}"
-            closing = f"{obstacle.grant}, then {closing}" if obstacle.grant else "write a record to each partition"
-        return reason, f"to close the active segments, {closing}"
+        return reason, closing_advice(session, topic, numbers)
     if has_lag:
         return f"this cluster does not compact segments with records younger than {_LAG}", LAG_ADVICE
     advice = "repeat the command, and check the brokers' log-cleaner.log if records still remain"
     return "the log cleaner is busy or has failed, or the records have timestamps in the future", advice
+
+
+def closing_advice(session: Session, topic: str, numbers: Sequence[int]) -> str:
+    """Return how this user can have the active segments of the partitions closed."""
+    chosen = [word for number in numbers for word in ("--partition", number)] if len(numbers) <= 10 else []
+    closing = f"run: {Command(t'compact trigger {topic} {chosen} --close-segments').line}"
+    if obstacle := marker_obstacle(session.cluster, [topic], session.deadline):
+        way = f"{obstacle.grant}, then {closing}" if obstacle.grant else "write a record to each partition"
+        return f"{obstacle.reason}, so to close the active segments, {way}"
+    return f"to close the active segments, {closing}"
 
 
 def _unchecked(topic: str, partitions: Iterable[TopicPartition]) -> Iterator[Remains]:

@@ -59,6 +59,7 @@ from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, refuse_regexes, report_patterns
+from logctl.security.secrets import Secret
 from logctl.wire import errors
 
 if TYPE_CHECKING:
@@ -266,12 +267,13 @@ def _state(entry: CompactionPartition) -> str:
 
 class CompactNow(NamedTuple):
     """Have these topics cleaned now, or some of their partitions. `waits`: until it is done; others always wait.
-    `closes_segments`: see `segment_roll.py`; logctl nodes always close them."""
+    `closes_segments` and `tombstones`: see `segment_roll.py`; logctl nodes always close the segments."""
 
     topics: tuple[str, ...]
     partitions: tuple[int, ...] = ()
     waits: bool = False
     closes_segments: bool = False
+    tombstones: Sequence[tuple[int, Secret]] = ()
 
     def check(self) -> None:
         """Raise UsageError for a negative partition number."""
@@ -317,7 +319,9 @@ class CompactNow(NamedTuple):
         if self.closes_segments and not has_request and (hindrance := marker_obstacle(cluster, names, deadline)):
             kind = AccessDenied if hindrance.grant else NotOffered
             raise kind(f"the active segments cannot be closed: {hindrance.reason}", hindrance.grant)
-        return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments)
+        return TriggerCompaction(
+            tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments, self.tombstones
+        )
 
 
 def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -347,6 +351,7 @@ class TriggerCompaction(NamedTuple):
     has_request: bool
     left_open: Mapping[str, OpenTrigger]
     closes_segments: bool = False
+    tombstones: Sequence[tuple[int, Secret]] = ()
 
     def check(self) -> None: ...
 
@@ -367,8 +372,11 @@ class TriggerCompaction(NamedTuple):
             step = Step(trigger.name, sentence, TriggerArguments(places=partitions, waits=self.waits))
             return Plan(f"compact {what}", changes=changes, steps=(step,), wants=self.wants())
         marking = f"write a transaction marker to {counted(len(partitions), 'partition')}, " * self.closes_segments
+        marking += "repeat the tombstone to close the segments, " * bool(self.tombstones)
         sentence = f"set {TEMPORARY_TEXT} on {what}, {marking}wait for the log cleaner, and restore the settings"
         arguments = HurryArguments(places=partitions, before=before, closes_segments=self.closes_segments)
+        if self.tombstones:
+            arguments["tombstones"] = list(self.tombstones)
         step = Step(trigger_by_settings.name, sentence, arguments)
         consequences = [
             warning(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, Risk, SimpleOperation, Step
@@ -51,12 +51,7 @@ class EraseKey(NamedTuple):
                 f"no replica of topic {self.topic} has a record of this key, read as {self.key_format}",
                 "check the key and --key-format; if the key is right, --if-exists accepts that it is absent",
             )
-        if any(records.uncovered for records in found.replicas.values()):
-            for finding in service_findings(session, "tombstones", self._proof()):
-                if finding.kind != "unknown":
-                    raise OperationFailed(finding.message, finding.advice)
-                session.front_end.warn(f"{finding.message}; a mirror that fills the topic stops at a tombstone")
-        trigger = CompactNow((self.topic,), tuple(numbers), True, True).resolve(session) if numbers else whole
+        trigger = self._trigger(session, found, numbers) if numbers else whole
 
         def plan(snapshot: Snapshot) -> Plan:
             compacting = trigger.plan(snapshot)
@@ -65,6 +60,21 @@ class EraseKey(NamedTuple):
             return self._plan(compacting, found)
 
         return SimpleOperation(trigger.wants(), plan)
+
+    def _trigger(self, session: Session, found: KeySearchResult, numbers: Sequence[int]) -> Operation:
+        """Return the compaction of the partitions. A repeated tombstone closes their segments, unless a service fills
+        the topic and would stop at that record; the topic then has the service's own tombstone, and gets a marker."""
+        is_uncovered = any(records.uncovered for records in found.replicas.values())
+        for finding in service_findings(session, "tombstones", self._proof()):
+            if finding.kind == "unknown":
+                session.front_end.warn(f"{finding.message}; a mirror that fills the topic stops at a tombstone")
+            elif is_uncovered:
+                raise OperationFailed(finding.message, finding.advice)
+            else:
+                return CompactNow((self.topic,), tuple(numbers), waits=True, closes_segments=True).resolve(session)
+        keys = {(replica.partition, key) for replica, records in found.replicas.items() for key in records.encodings}
+        tombstones = [(number, Secret(key.hex())) for number, key in sorted(keys)]
+        return CompactNow((self.topic,), tuple(numbers), waits=True, tombstones=tombstones).resolve(session)
 
     def _proof(self) -> Step:
         arguments = ProofArguments(topic=self.topic, key=self.key, key_format=self.key_format)

@@ -24,6 +24,7 @@ from logctl.admin.compaction.cleaner_settings import compaction_of
 from logctl.admin.compaction.erasure_report import remaining_traces
 from logctl.admin.compaction.key_search import KeySearchResult, key_test, search_replicas
 from logctl.admin.compaction.replicas import by_broker, partitions_text, repair_advice
+from logctl.admin.compaction.segment_roll import Tombstones, write_tombstones_to
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
 from logctl.client.admin.configs import Entity, describe_settings
@@ -33,7 +34,7 @@ from logctl.security.secrets import Secret
 
 class TombstoneArguments(TypedDict):
     topic: str
-    keys: list[tuple[int, Secret]]  # a partition, and the key's bytes in hexadecimal
+    keys: Tombstones
 
 
 class ProofArguments(TypedDict):
@@ -51,13 +52,8 @@ def settings_of(session: Session, topic: str) -> dict[str, str]:
 @action("compaction.tombstones", on_each("topic", "topic", Risk.DESTRUCTIVE, deletes=True), words="delete a key")
 def write_tombstones(session: Session, arguments: TombstoneArguments, dry: bool) -> Outcomes:
     """Write a tombstone for each partition and key."""
-    from logctl.admin.records.single_write import write_record
-    from logctl.wire.records import Record
-
-    for number, key in () if dry else arguments["keys"]:
-        tombstone = Record(offset=-1, timestamp=-1, key=bytes.fromhex(key.reveal()), value=None, headers=())
-        write_record(session.cluster, tombstone, arguments["topic"], number, session.deadline)
-        session.deadline.renew()
+    if not dry:
+        write_tombstones_to(session.cluster, arguments["topic"], arguments["keys"], session.deadline)
     return {compaction_of(arguments["topic"]): None}
 
 

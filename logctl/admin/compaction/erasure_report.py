@@ -46,6 +46,8 @@ def broker_traces(topic: str, settings: Mapping[str, str], found: KeySearchResul
             f"the key itself remains in the tombstone in {partitions_text(numbers)} of topic {topic}, until the "
             f"first compaction after {_time(until_ms)} (delete.retention.ms)"
         )
+        if any(records.tombstone_horizon_ms is None for records in kept.values()):
+            message += "; on Apache Kafka, that period begins only after a further write to the partition"
         yield warning("tombstone-remains", message, topic=topic, partitions=numbers, until_ms=until_ms)
     delay_ms = int(settings.get("file.delete.delay.ms", 60_000))
     message = (

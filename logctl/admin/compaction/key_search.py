@@ -28,6 +28,8 @@ class KeyRecords:
     has_tombstone: bool = False
     tombstone_horizon_ms: int | None = None
     """From when the cleaner may remove the last tombstone; None until that tombstone's first compaction."""
+    encodings: set[bytes] = field(default_factory=set)
+    """The encodings with a value, whether or not a tombstone follows."""
 
 
 class KeySearchResult(NamedTuple):
@@ -127,6 +129,7 @@ def _search(session: Session, replica: AssignedReplica, span: Range, is_key: Key
                 continue
             if record.value is not None:
                 found.values += 1
+                found.encodings.add(record.key)
                 found.uncovered.add(record.key)
                 undecided.pop(record.key, None)
                 continue

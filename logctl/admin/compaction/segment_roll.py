@@ -2,7 +2,8 @@
 
 Apache Kafka rolls a segment of a compacted topic only when a batch is appended: among other cases, if the batch's
 timestamp is more than `segment.ms` after that of the segment's first batch. No setting alone rolls a quiet partition.
-The commit marker of an empty transaction is such a batch, and consumers do not deliver markers to applications.
+An erasure repeats its tombstone for that. Otherwise the commit marker of an empty transaction is such a batch, which
+consumers do not deliver to applications; it is written only on request, because it can make librdkafka skip records.
 """
 
 from __future__ import annotations
@@ -19,9 +20,23 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.common.advice import Command
 from logctl.security.acl import AclOperation
+from logctl.security.secrets import Secret
 
 TRANSACTIONAL_PREFIX: Final = "logctl-compact-"
 _TRANSACTION_TIMEOUT_MS: Final = 60_000
+
+Tombstones = list[tuple[int, Secret]]
+"""Partitions, each with a key's bytes in hexadecimal."""
+
+
+def write_tombstones_to(cluster: Cluster, topic: str, tombstones: Tombstones, deadline: Deadline) -> None:
+    from logctl.admin.records.single_write import write_record
+    from logctl.wire.records import Record
+
+    for number, key in tombstones:
+        tombstone = Record(offset=-1, timestamp=-1, key=bytes.fromhex(key.reveal()), value=None, headers=())
+        write_record(cluster, tombstone, topic, number, deadline)
+        deadline.renew()
 
 
 class MarkerObstacle(NamedTuple):

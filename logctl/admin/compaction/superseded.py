@@ -52,6 +52,19 @@ def sample_keys(
     return KeySample(len(keyed), len(keyed) - len(set(keyed)), len(sampled) - len(keyed))
 
 
+def ending_with_repeats(cluster: Cluster, held: Mapping[TopicPartition, Range]) -> set[TopicPartition]:
+    """Return the partitions whose last record has the key of one of the records before it. Only the newest records are
+    read, for a limited time."""
+    keys: dict[TopicPartition, list[int | None]] = {}
+    repeating = set()
+    with suppress(LogctlError):
+        for place, more, is_last in _key_hashes(cluster, _split(held)[0], Deadline(_TIMEOUT_S)):
+            (read := keys.setdefault(place, [])).extend(more)
+            if is_last and read and read.count(read[-1]) > 1:
+                repeating.add(place)
+    return repeating
+
+
 def _spread(held: Mapping[TopicPartition, Range]) -> list[dict[TopicPartition, Range]]:
     """Return rounds of short ranges at equal distances in each partition. A short partition is read whole."""
     rounds: list[dict[TopicPartition, Range]] = [{} for _ in range(_WINDOWS)]

@@ -8,17 +8,18 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, Severity, guards_records, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.topic_transition import TopicTransition, net_transitions
-from logctl.admin.compaction.cleaner_settings import TEMPORARY, open_triggers
+from logctl.admin.compaction.cleaner_settings import TEMPORARY, closing_advice, open_triggers
 from logctl.admin.compaction.compaction import compaction_status
 from logctl.admin.compaction.replicas import assigned_replicas, partitions_text, uncompacted_replicas
 from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
-from logctl.admin.compaction.superseded import sample_keys
+from logctl.admin.compaction.superseded import ending_with_repeats, sample_keys
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.topic_budget import estimated_in_time
 from logctl.admin.groups.unread_records import GroupPositions, groups_text
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.records.last_write import newest_timestamps
+from logctl.admin.topics.topic_writers import observed_writes
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition, by_topic, list_offsets, ranges
@@ -28,7 +29,8 @@ _POLICY: Final = "cleanup.policy"
 _LAG: Final = "min.compaction.lag.ms"
 _TOMBSTONE_AGE: Final = "delete.retention.ms"
 _TOPICS_ASSESSED: Final = 5
-_QUIET_MS: Final = 10_000
+_QUIET_MS: Final = 60_000
+_WATCH_S: Final = 1.0
 
 
 @guards_records
@@ -137,28 +139,57 @@ def triggered_size_consequences(plan: Plan, session: Session) -> Iterator[Conseq
     yield note("compaction-size", message, partitions=len(places), size_bytes=size_bytes, dirty_bytes=dirty_bytes)
 
 
-@notes_only
 def active_segment_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what becomes of the active segments on a cluster that closes them only on a write."""
     for arguments in (step.arguments for step in plan.steps if step.action == "compaction.hurry"):
         places = [(topic, number) for topic, number in arguments["places"]]
         if arguments.get("closes_segments"):
+            yield from _marker_consequences(session, places)
+        elif not arguments.get("tombstones"):
+            yield from _quiet_consequences(session, places)
+
+
+def _marker_consequences(session: Session, places: Sequence[TopicPartition]) -> Iterator[Consequence]:
+    """Yield the markers, and the groups that have yet to reach them. A librdkafka consumer that closes commits past a
+    marker that it has fetched ahead, and so skips the records before the marker."""
+    message = (
+        "an empty transaction closes the active segments; its marker takes one offset in each partition, "
+        f"and needs the write permission on the transactional ids {TRANSACTIONAL_PREFIX}*"
+    )
+    advice = "a librdkafka consumer that later starts before the marker, and closes before reaching it, skips records"
+    yield warning("segments-closed", message, advice, partitions=len(places))
+    positions = GroupPositions(session, by_topic(places))
+    for topic, numbers in by_topic(places).items():
+        read = positions.of_topic(topic)
+        if groups := sorted(name for name in read if any(at.lag and at.partition in numbers for at in read[name])):
             message = (
-                "an empty transaction closes the active segments; its marker takes one offset in each partition, "
-                f"which consumers skip, and needs the write permission on the transactional ids {TRANSACTIONAL_PREFIX}*"
+                f"{groups_text(groups)} would have a transaction marker after unread records of topic {topic}; a "
+                "librdkafka consumer that closes before it reaches the marker skips those records"
             )
-            yield note("segments-closed", message, partitions=len(places))
-            continue
-        session.cluster.refresh(session.deadline, by_topic(places))
-        held = ranges(session.cluster, places, False, session.deadline)
-        filled = {place: span for place, span in held.items() if span.first < span.end}
-        newest, _ = newest_timestamps(session.cluster, filled, session.deadline)
-        quiet = by_topic(sorted(place for place, at_ms in newest.items() if at_ms < now_ms() - _QUIET_MS))
+            yield warning("marker-skips-records", message, "let the readers catch up first", topic=topic, groups=groups)
+
+
+def _quiet_consequences(session: Session, places: Sequence[TopicPartition]) -> Iterator[Consequence]:
+    """Yield the partitions that a trigger leaves uncompacted unless they get a write. That misses the aim where a
+    partition has had no write for longer than a trigger takes, and its last record replaces an earlier one."""
+    cluster, deadline = session.cluster, session.deadline
+    cluster.refresh(deadline, by_topic(places))
+    filled = {place: span for place, span in ranges(cluster, places, False, deadline).items() if span.first < span.end}
+    newest, _ = newest_timestamps(cluster, filled, deadline)
+    quiet = {place: filled[place] for place, at_ms in newest.items() if at_ms < now_ms() - _QUIET_MS}
+    stuck = ending_with_repeats(cluster, quiet)
+    writers = observed_writes(session, by_topic(stuck), _WATCH_S)
+    for topic, numbers in by_topic(sorted(place for place in stuck if place[0] not in writers)).items():
+        message = (
+            f"old records would remain in {partitions_text(numbers)} of topic {topic}: this cluster compacts the "
+            f"newest records only after a further write, and there was none for over {duration_text(_QUIET_MS)}"
+        )
+        advice = closing_advice(session, topic, numbers)
+        yield warning("partitions-uncompacted", message, advice, topic=topic, partitions=numbers)
+    if len(stuck) < len(filled):
         message = "a partition that gets no write during the command keeps its active segment uncompacted"
-        if quiet:
-            names = join_names(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
-            message += f"; quiet for over {duration_text(_QUIET_MS)}: {names}"
-        yield note("partitions-quiet", message, "to compact quiet partitions too, add --close-segments", quiet=quiet)
+        advice = "to compact quiet partitions too, add --close-segments"
+        yield note("partitions-quiet", message, advice, quiet=by_topic(sorted(quiet)))
 
 
 def temporary_value_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:

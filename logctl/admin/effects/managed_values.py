@@ -31,7 +31,8 @@ def managed_value_consequences(plan: Plan, session: Session) -> Iterator[Consequ
         yield from _declared({key: new for key, new in values.items() if f"of {key}" not in restored}, session)
         # A larger task, such as a mirror's failover, sets values again that logctl itself has replaced meanwhile.
         is_part_of_larger_task = any(change.resource.kind not in LASTING_KINDS for change in plan.changes)
-        if not (plan.undoes or plan.stored_in == "journal" or is_part_of_larger_task):
+        is_clean_up = any(step.action == "compaction.restore" for step in plan.steps)
+        if not (plan.undoes or plan.stored_in == "journal" or is_part_of_larger_task or is_clean_up):
             yield from _repeated(values, session)
 
 

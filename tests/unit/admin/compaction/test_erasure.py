@@ -25,7 +25,9 @@ from logctl.wire.records import NewRecord, build_batch, stamp
 
 KEY = Secret("customer")
 LEADER, FOLLOWER = AssignedReplica("t", 0, 1), AssignedReplica("t", 0, 2)
-VALUE, COVERED, ERASED = KeyRecords(1, {b"customer"}), KeyRecords(1, set(), True), KeyRecords(0, set(), True)
+KEYS = {b"customer"}
+VALUE, COVERED = KeyRecords(1, KEYS, encodings=KEYS), KeyRecords(1, set(), True, encodings=KEYS)
+ERASED = KeyRecords(0, set(), True)
 
 
 def follower(*values, high_watermark=None, **answer):
@@ -52,7 +54,7 @@ def follower(*values, high_watermark=None, **answer):
         ([b""], 0, VALUE),
         ([b"v", None], 0, COVERED),
         ([None], 0, ERASED),
-        ([None, b"v"], 0, KeyRecords(1, {b"customer"}, True)),
+        ([None, b"v"], 0, KeyRecords(1, KEYS, True, encodings=KEYS)),
         ([b"v"], 1, VALUE),
     ],
 )
@@ -222,8 +224,8 @@ def test_a_mirror_refuses_only_an_erasure_that_writes_a_tombstone(monkeypatch, f
 
 def test_only_the_partitions_with_a_value_are_compacted(monkeypatch):
     found = KeySearchResult({LEADER: ERASED, AssignedReplica("t", 1, 1): COVERED}, {})
-    fix_results(monkeypatch, erase_key, settings_of={}, search_replicas=found)
+    fix_results(monkeypatch, erase_key, settings_of={}, search_replicas=found, service_findings=[])
     requests = []
     monkeypatch.setattr(compaction.CompactNow, "resolve", lambda request, _: requests.append(request) or Mock())
     EraseKey("t", KEY, "text").resolve(None)
-    assert requests[-1].partitions == (1,)
+    assert (requests[-1].partitions, [number for number, _ in requests[-1].tombstones]) == ((1,), [1])

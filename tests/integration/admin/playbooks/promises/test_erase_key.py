@@ -90,7 +90,7 @@ def test_a_key_is_erased_only_when_the_stopped_and_the_slow_follower_are_repaire
 
 
 @pytest.mark.clusters("apache")
-def test_without_the_right_to_write_markers_a_trigger_warns_and_an_erasure_is_refused(new_untidy, tmp_path):
+def test_the_right_to_write_markers_is_needed_to_close_segments_but_not_to_erase(new_untidy, tmp_path):
     cluster = new_untidy(nodes=1, filled=False)
     cluster.create_topic("profiles", [(1,)], COMPACTED)
     cluster.write("profiles", [(0, KEY, VALUE)])
@@ -102,5 +102,5 @@ def test_without_the_right_to_write_markers_a_trigger_warns_and_an_erasure_is_re
     assert "transaction marker" not in cluster.run(*preview).out
     assert "transaction marker" in cluster.run(*preview, "--close-segments").out
     assert "transactional ids" in cluster.run(*preview, "--close-segments", *as_clerk, code=8).err
-    assert "transactional ids" in erase(cluster, "profiles", *as_clerk, code=1).err
-    assert len(cluster.records("profiles")) == 1
+    erase(cluster, "profiles", *as_clerk)
+    assert {value for _, value in cluster.records("profiles").values()} == {None}
