@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from functools import wraps
 from inspect import signature
 from typing import TYPE_CHECKING, Annotated, Any, Final
@@ -14,11 +15,9 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.configs.listing import (
     DIFFERENCES,
     SETTINGS,
-    DifferenceItem,
     SettingItem,
     list_hint,
     setting_item,
-    side_item,
     with_readable_values,
 )
 from logctl.admin.listings.listing import View
@@ -219,50 +218,26 @@ def diff(
     """Show the settings that differ between two topics or two brokers, in one cluster or in two.
 
     Name two entities of the same type. With --to-context or --to-bootstrap, one name is enough; a second name refers to
-    the other cluster.
+    the other cluster, and a pattern compares each matching topic with the topic of the same name there.
     """
-    from logctl.admin.configs.diff import differences
-    from logctl.client.admin.configs import describe_each
-
-    named = _selected(session, **selection)
-    entities = named.found(session) if named.every is None else []
-    elsewhere = to_context is not None or to_bootstrap is not None
-    if not (1 if elsewhere else 2) <= len(entities) <= 2:
-        raise UsageError(
-            "config diff compares two topics, brokers or groups, but "
-            + (f"{len(entities)} were named" if len(entities) != 1 else "only one was named"),
-            "name two topics, brokers or groups to compare, or name one and add --to-context or --to-bootstrap",
-        )
-    left, right = entities[0], entities[-1]
-    asked = describe_each(session.cluster, [left] if elsewhere else [left, right], session.deadline)
-    for error in asked.missing.values():
-        raise error
-    there = _elsewhere(session, right, to_context, to_bootstrap) if elsewhere else asked.answers[right]
-    items: list[DifferenceItem] = [
-        {
-            "name": one.name,
-            "left": side_item(one.left),
-            "right": side_item(one.right),
-            "sensitive": any(config is not None and config.sensitive for config in (one.left, one.right)),
-        }
-        for one in differences(asked.answers[left], there)
-    ]
-    where = f" of {to_context or to_bootstrap}" if elsewhere else ""
-    if not items:
-        session.front_end.note(f"{left} and {right}{where} have the same settings")
-    return DIFFERENCES.view(items, left=str(left), right=f"{right}{where}")
-
-
-def _elsewhere(session: Session, entity: Entity, to_context: str | None, to_bootstrap: str | None) -> list[Config]:
-    """The settings of an entity of another cluster, reached as this one is unless a context is given."""
+    from logctl.admin.configs.diff import compared_pair, namesake_differences
     from logctl.admin.contexts.session import ClusterTarget
-    from logctl.client.admin.configs import describe_settings
 
     if to_context is not None and to_bootstrap is not None:
         raise UsageError("--to-context and --to-bootstrap cannot be combined")
+    named, place = _selected(session, **selection), to_context or to_bootstrap
     target = ClusterTarget(context=to_context) if to_context else session.target._replace(bootstrap=to_bootstrap)
-    with session.elsewhere(target) as other:
-        return describe_settings(other.cluster, entity, other.deadline)
+    with session.elsewhere(target) if place else nullcontext(session) as other:
+        if place and named.has_patterns:
+            left, right, items = "topics", "topics", namesake_differences(session, other, named)
+        else:
+            left, right, items = compared_pair(session, other, named)
+    right += f" of {place}" if place else ""
+    if not items:
+        session.front_end.note(f"{left} and {right} have the same settings")
+    view = DIFFERENCES.view(items, left=left, right=right)
+    *others, entity = DIFFERENCES.columns
+    return view._replace(columns=[entity._replace(wide=False), *others]) if place and named.has_patterns else view
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""What two lots of settings differ in: values that hold, and where each comes from. Pure."""
+"""Compares the settings of two entities, or of the topics of the same name in two clusters."""
 
 from __future__ import annotations
 
@@ -6,7 +6,11 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from logctl.admin.changes.config_values import same_value
-from logctl.client.admin.configs import HIDDEN, Config
+from logctl.admin.configs.listing import DifferenceItem, Side, side_item
+from logctl.admin.configs.named import Named
+from logctl.admin.contexts.session import Session
+from logctl.client.admin.configs import HIDDEN, Config, Entity, describe_each
+from logctl.common.errors import UsageError
 
 
 class Difference(NamedTuple):
@@ -15,6 +19,57 @@ class Difference(NamedTuple):
     name: str
     left: Config | None
     right: Config | None
+
+
+def compared_pair(session: Session, other: Session, named: Named) -> tuple[str, str, list[DifferenceItem]]:
+    """Return the two named entities and their differences. The second entity is in the cluster of `other`, and may be
+    left out if that is another session. Raises UsageError for any other number of entities."""
+    entities = named.found(session) if named.every is None else []
+    if not (2 if other is session else 1) <= len(entities) <= 2:
+        raise UsageError(
+            "config diff compares two topics, brokers or groups, but "
+            + (f"{len(entities)} were named" if len(entities) != 1 else "only one was named"),
+            "name two topics, brokers or groups to compare, or name one and add --to-context or --to-bootstrap",
+        )
+    left, right = entities[0], entities[-1]
+    return str(left), str(right), _items(left, _settings(session, [left])[left], _settings(other, [right])[right])
+
+
+def namesake_differences(session: Session, other: Session, named: Named) -> list[DifferenceItem]:
+    """Return the differences of each selected topic from its namesake, and the topics that only one cluster has."""
+    ours, theirs = (_settings(side, named.existing_topics(side)) for side in (session, other))
+    if not (ours or theirs):
+        named.found(session)  # raises the error for a pattern that matches nothing
+    items: list[DifferenceItem] = []
+    for topic in sorted(ours.keys() | theirs.keys()):
+        if topic in ours and topic in theirs:
+            items += _items(topic, ours[topic], theirs[topic])
+        else:
+            left, right = (
+                Side(value="exists" if topic in side else "missing", source=None, known=True) for side in (ours, theirs)
+            )
+            items.append({"entity": str(topic), "name": "(topic)", "left": left, "right": right, "sensitive": False})
+    return items
+
+
+def _settings(session: Session, entities: list[Entity]) -> dict[Entity, list[Config]]:
+    described = describe_each(session.cluster, entities, session.deadline)
+    for error in described.missing.values():
+        raise error
+    return described.answers
+
+
+def _items(entity: Entity, left: Iterable[Config], right: Iterable[Config]) -> list[DifferenceItem]:
+    return [
+        {
+            "entity": str(entity),
+            "name": one.name,
+            "left": side_item(one.left),
+            "right": side_item(one.right),
+            "sensitive": any(config is not None and config.sensitive for config in (one.left, one.right)),
+        }
+        for one in differences(left, right)
+    ]
 
 
 def differences(left: Iterable[Config], right: Iterable[Config]) -> list[Difference]:

@@ -88,7 +88,8 @@ class Side(TypedDict):
 
 
 class DifferenceItem(TypedDict):
-    name: str
+    entity: Annotated[str, "the entity on the left, such as 'topic orders'"]
+    name: Annotated[str, "the setting; '(topic)' for a topic that only one cluster has"]
     left: Side
     right: Side
     sensitive: bool
@@ -109,6 +110,7 @@ DIFFERENCES = Listing(
         Column("RIGHT", lambda item: _side(item, "right"), prose=True),
         Column("LEFT-FROM", lambda item: item["left"]["source"] or None, spare=DETAIL),
         Column("RIGHT-FROM", lambda item: item["right"]["source"] or None, spare=DETAIL),
+        plain("ENTITY", "entity")._replace(wide=True),
     ),
     also=OfComparison,
 )

@@ -13,7 +13,7 @@ from logctl.client.admin.cluster import unmanaged_team_topics
 from logctl.client.admin.configs import ALL_BROKERS, Entity, existing
 from logctl.client.names import is_internal, refuse_patterns
 from logctl.common.errors import UsageError
-from logctl.common.patterns import is_pattern
+from logctl.common.patterns import is_pattern, matching
 
 _WAYS: Final = (
     "use --topic NAME, --broker ID, --broker-defaults, --group NAME, --client-metrics NAME or --broker-logger ID"
@@ -26,6 +26,10 @@ class Named(NamedTuple):
     entities: tuple[Entity, ...]
     every: str | None = None
     patterns: tuple[str, ...] = ()
+
+    @property
+    def has_patterns(self) -> bool:
+        return bool(self.patterns) or any(one.kind == "topic" and is_pattern(one.name) for one in self.entities)
 
     def found(self, session: Session) -> list[Entity]:
         """Return the entities to show. A topic may be named by a pattern. Asks the cluster where a pattern or no name
@@ -40,6 +44,13 @@ class Named(NamedTuple):
             else:
                 found[entity] = None
         return self._with_matching(session, found)
+
+    def existing_topics(self, session: Session) -> list[Entity]:
+        """Return the cluster's topics that the names and patterns select, which may be none."""
+        patterns = [*self.patterns, *(entity.name for entity in self.entities)]
+        topics = [topic.name for topic in session.cluster.refresh(session.deadline, None).topics]
+        omitted = unmanaged_team_topics(session.cluster, topics, patterns, session.deadline)
+        return [Entity("topic", name) for name in matching(topics, patterns) if name not in omitted]
 
     def check_change(self) -> None:
         """Raise UsageError unless the entities are named literally, as a change needs."""
