@@ -33,7 +33,7 @@ from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, TAKEN_BACK, Playbo
 from logctl.admin.playbooks.takeover import reviewed_run
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.common.advice import Command
-from logctl.common.errors import Declined, OperationFailed
+from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan
 
 NO_UNDO: Final = "the playbook defines no undo for this step"
 
@@ -119,6 +119,8 @@ class PlansToTakeBack:
             one for one in history.records if one.plan_id in self._keys and one.steps and one.state != UNDONE
         ]
         self._left: list[JournalledPlan] = []
+        self.stale: list[str] = []
+        """Why plans stay that could be undone if their resources had not changed since."""
 
     def of(self, key: str) -> Iterator[JournalledPlan]:
         """Those of a step, the last first, each to be taken back before the next is asked for."""
@@ -138,9 +140,12 @@ class PlansToTakeBack:
         """Return whether the step has `undo` steps, and is not a change that had nothing to do."""
         return bool(taken.step.undo) and (taken.done.value != UNCHANGED or self.has_any(taken.done.key))
 
-    def leave(self, plan: JournalledPlan) -> None:
-        """The step has no undo."""
-        self._left.append(plan)
+    def leave(self, plan: JournalledPlan, reason: LogctlError) -> None:
+        """Note that the plan is not undone. Earlier plans then expect its values, unless those have changed since."""
+        if isinstance(reason, StalePlan):
+            self.stale.append("; ".join(filter(None, (reason.message, reason.hint))))
+        else:
+            self._left.append(plan)
 
     def _goes_with_earlier(self, plan: JournalledPlan) -> bool:
         if plan.is_foreign and not plan.document["changes"]:
@@ -171,7 +176,7 @@ class PlansToTakeBack:
 
 
 def plan_rollback(session: Session, playbook: Playbook, values: dict[str, Any], record: PlaybookRecord) -> PlaybookPlan:
-    """Plan the rollback of a run. Raises UsageError on another cluster, and StalePlan after changes by others."""
+    """Plan the rollback of a run. Raises UsageError on another cluster."""
     cluster_id = session.cluster.refresh(session.deadline).cluster_id
     refuse_other_cluster(record.cluster_id, cluster_id, f"playbook run {record.run_id}")
     record = reviewed_run(session, playbook, values, record, for_rollback=True)
@@ -203,8 +208,8 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
                 back = planner.plan(UndoPlan(plan))
             except GateRefusal:
                 raise  # the step can be undone once the gate is open
-            except (Declined, OperationFailed) as error:
-                plans.leave(plan)
+            except (Declined, OperationFailed, StalePlan) as error:
+                plans.leave(plan, error)
                 yield PlannedStep(key, title, STAYS, (error.message,))
                 continue
             sentences = tuple(step.sentence for step in back.steps) or back.notes

@@ -192,8 +192,11 @@ class PlaybookRun:
             self._writes.take_up(planned.record, "rollback")
             with _Ending(self._writes) as ending:
                 yield PlaybookBegun(self._writes.record)
-                yield from self._take_all_back(planned.record.journal)
+                stale = yield from self._take_all_back(planned.record.journal)
                 ending.outcome = outcome_of_rollback(self._whole_record())
+                if stale:
+                    message = f"the rollback has left {counted(len(stale), 'change')} that others have built on"
+                    raise PartialFailure(message, stale)
 
     @contextmanager
     def _alone(self, planned: PlaybookPlan, *, changes: bool) -> Iterator[None]:
@@ -525,6 +528,7 @@ class PlaybookRun:
     # -- rollback ------------------------------------------------------------------------------------------------------
 
     def _take_all_back(self, journal: Journal) -> Events:
+        """Undo each step that can be undone. Return why steps stay whose resources have changed since."""
         self._risk, self._confirmed, record = max(Risk), None, self._whole_record()
         plans = PlansToTakeBack(read_history(journal), record)
         for one in steps_to_take_back(self._playbook, record, self._values, plans):
@@ -539,6 +543,7 @@ class PlaybookRun:
             is_unchanged = not plans.needs_own_undo(one) and not plans.has_any(one.done.key)
             remark = stays or ("the step left no change to undo" if is_unchanged else "")
             yield self._note(one.done._replace(state=state, error=stays), *filter(None, [remark]))
+        return plans.stale
 
     def _change_back(self, one: StepToTakeBack, plans: PlansToTakeBack) -> Events:
         """Take back the plans of a step; returns why something stays as it is."""
@@ -551,8 +556,8 @@ class PlaybookRun:
                 run = plan_change(self._now(), UndoPlan(plan), origin)
             except GateRefusal:
                 raise  # the step can be undone once the gate is open
-            except (Declined, OperationFailed) as error:
-                plans.leave(plan)
+            except (Declined, OperationFailed, StalePlan) as error:
+                plans.leave(plan, error)
                 stays.append(error.message)
                 continue
             if plan.is_foreign:
