@@ -111,7 +111,7 @@ class QuotaCommands(QuotaExport):
 
     def unset(
         self,
-        limits: Names,
+        limits: Names = OMITTED,
         *,
         user: str = OMITTED,
         client: str = OMITTED,
@@ -125,7 +125,7 @@ class QuotaCommands(QuotaExport):
         Returns the plan of `logctl quota unset`; its `apply()` makes the change.
 
         Args:
-            limits: The quota limits to remove, such as producer_byte_rate.
+            limits: The quota limits to remove, such as producer_byte_rate. Default: the whole quota.
             user: The user that the quota applies to.
             client: The client id that the quota applies to.
             ip: The IP address that the quota applies to.

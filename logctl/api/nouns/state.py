@@ -42,8 +42,8 @@ class StateCommands(StateExport):
                 Default: auto, or none if the user may not set throttles.
             allow: Proceed despite this kind of harm, such as disk, racks or min-isr.
             set_passwords: Also set the declared passwords of existing users, which cannot be compared.
-            start_groups: The topic's groups that start at offset 0 in new partitions. Default: empty, those without
-                members.
+            start_groups: The topic's groups that start at offset 0 in new partitions. Default: all; empty: those
+                without members.
             on_drift: What to do with values that were changed outside the files since the last apply. Default: revert,
                 but on a shared cluster -y refuses a revert that deletes records or gives back withdrawn access.
             revert_drift: Revert the drift of this resource, such as topic/orders, whatever --on-drift says.

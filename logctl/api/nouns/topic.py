@@ -166,8 +166,8 @@ class TopicCommands(Commands):
             matching: Select the topics that match this shell pattern, except internal topics.
             partitions: The new total number of partitions.
             replica_assignment: Broker ids for the new partitions: ':' between replicas, ',' between partitions.
-            start_groups: The topic's groups that start at offset 0 in new partitions. Default: empty, those without
-                members.
+            start_groups: The topic's groups that start at offset 0 in new partitions. Default: all; empty: those
+                without members.
             config: A topic setting, such as retention.ms=7d.
             delete_config: Reset this topic setting to its default.
             replication_factor: The new number of replicas per partition.

@@ -80,8 +80,9 @@ class UserCommands(Commands):
         *,
         mechanism: Names = OMITTED,
         if_exists: bool = False,
+        revoke: bool = False,
     ) -> Plan:
-        """Delete a user, or its password for one mechanism.
+        """Delete a user, or its password for one mechanism. A user with ACLs or delegation tokens needs --revoke.
 
         Returns the plan of `logctl user delete`; its `apply()` makes the change.
 
@@ -89,5 +90,6 @@ class UserCommands(Commands):
             name: The user name.
             mechanism: Delete only the password for this SCRAM mechanism.
             if_exists: Do not fail if the user does not exist.
+            revoke: Also remove the user's allow ACLs, and expire its delegation tokens.
         """
         return self._change("user delete", locals())
