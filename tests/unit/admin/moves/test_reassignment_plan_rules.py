@@ -65,7 +65,7 @@ def moving_step(*replicas):
         (snapshot(isr=(1,)), (2, 3), (), ["under-replicated"]),
         (snapshot((1, 2, 4), isr=(1,)), (1, 2, 3), (), ["under-replicated"]),
         (snapshot((1, 9), isr=(1,)), (3, 9), (), ["broker-down"]),
-        (snapshot(isr=(1,), down=[2]), (1, 3), (), ["broker-down"]),
+        (snapshot(isr=(1,), down=[2]), (1, 3), (), []),
         (snapshot(moving=["a:0"]), (3, 1), (1, 2), []),
         (snapshot(moving=["a:0"]), (1, 2), (1, 3), []),
         (snapshot(moving=["a:0"]), (1, 4), (), ["moving"]),

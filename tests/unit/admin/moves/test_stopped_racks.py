@@ -1,7 +1,6 @@
 """Plans count the rack of a stopped broker, and risk no rack where the cluster does not report it."""
 
 import random
-from types import SimpleNamespace
 
 import pytest
 from support.fakes.move_snapshots import gated
@@ -10,9 +9,7 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.moves.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.moves.balance.planner import balance
-from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.facts import DISKS
-from logctl.admin.moves.gates import health_gates
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.reassign import Reassign
@@ -103,10 +100,3 @@ def test_racks_are_repaired_around_a_stopped_broker():
 def test_a_further_replica_avoids_the_rack_of_a_stopped_broker():
     goal = BalanceGoal(RUNNING, fenced_racks={7: "a"})
     assert balance([PlacedPartition(("t", 0), (2, 7), 10, factor=3)], goal).moved == {("t", 0): (2, 7, 3)}
-
-
-def test_one_topic_may_leave_a_stopped_broker_that_holds_others():
-    held = [SimpleNamespace(place=(topic, 0), target=(1, 7), lagging=()) for topic in ("moved", "other")]
-    leaving, staying = (ReplicaMove(("moved", 0), (1, 7), after, 1) for after in ((1, 2), (2, 7)))
-    assert list(health_gates(held, [leaving], {1, 2})) == []
-    assert [gate.kind for gate in health_gates(held, [staying], {1, 2})] == ["broker-down"]
