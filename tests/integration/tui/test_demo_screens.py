@@ -198,9 +198,10 @@ def outcome_of(dash, action):
         wait_until(lambda job=job: job.state is not JobState.PLANNING, f"the plan of {action.name}")
         if job.state is JobState.READY and not refusal_of(job):
             job.go(job.decision.name if job.decision.verdict is GuardVerdict.ASK_NAME else None)
-            wait_until(
-                lambda job=job: job.state.over or job.state is JobState.ALLOWING, f"the end of {action.name}", 180
-            )
+            if action.name == "users.delete":  # the demo's users have ACLs
+                wait_until(lambda job=job: job.state is JobState.ALLOWING, "the question about the user's access")
+            else:
+                wait_until(lambda job=job: job.state.over, f"the end of {action.name}", 180)
             error = job.error and job.error.message
     close_dialogs(dash)
     return error
