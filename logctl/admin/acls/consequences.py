@@ -440,7 +440,7 @@ def _missed_denials(
     misspelt = {mismatch: rule for rule in denials for mismatch in acl_mismatches(rule)}
     for mismatch, rule in misspelt.items():
         if not mismatch.is_conditional:
-            message = f"the denial would stop nobody: {mismatch.reason}"
+            message = f"the denial would match no client: {mismatch.reason}"
             yield warning("denial-unmatched", message, mismatch.hint, acl=str(rule))
     for kind in ("topic", "group"):
         named = {rule.resource_name for rule in denials if (rule.resource_type, rule.pattern_type) == (kind, "literal")}

@@ -1,7 +1,7 @@
 """Names in ACLs and quotas that a cluster stores, but that match no client or resource.
 
-A command refuses such a name as bad usage where it is certainly a mistake. Any other such name of a new quota is an
-unmet aim, and that of an ACL gets a warning. Whatever is stored can be removed.
+A command refuses such a name as bad usage where it is certainly a mistake. Any other such name of a new quota or
+denial is an unmet aim, and that of a grant gets a warning. Whatever is stored can be removed.
 """
 
 from __future__ import annotations

@@ -62,7 +62,7 @@ def _at_risk(session: Session, growth: TopicGrowth, reason: str, groups: Sequenc
         f"{groups_text(names)} ({reason}) can skip the first records in the new partitions of topic {growth.topic} "
         f"with {'share.' * are_shares}auto.offset.reset=latest, the default"
     )
-    advice = f"right after the change, someone who may do so must run: {growth.reset_command(names)}"
+    advice = f"right after the change, run as a user who may reset these groups: {growth.reset_command(names)}"
     if are_shares:
         advice = f"first run {Command('config set --group GROUP share.auto.offset.reset=earliest')}"
     elif reason is Obstacle.NO_WRITE:

@@ -195,7 +195,7 @@ class PlaybookRun:
                 stale = yield from self._take_all_back(planned.record.journal)
                 ending.outcome = outcome_of_rollback(self._whole_record())
                 if stale:
-                    message = f"the rollback has left {counted(len(stale), 'change')} that others have built on"
+                    message = f"the rollback left {counted(len(stale), 'change')} whose resources have changed since"
                     raise PartialFailure(message, stale)
 
     @contextmanager

@@ -391,7 +391,7 @@ class RemoveQuota(NamedTuple):
 
 class ImportQuotas(NamedTuple):
     """Give several subjects the limits named; whatever else they have stays. `is_restore`: a cluster had these quotas,
-    so they are stored again even if they limit nobody."""
+    so they are stored again even if they match no client."""
 
     quotas: tuple[Quota, ...]
     is_restore: bool = False
