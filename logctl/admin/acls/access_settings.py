@@ -21,12 +21,13 @@ _APACHE_PACKAGES: Final = ("org.apache.kafka.", "kafka.security.")
 class AuthorizerSettings(NamedTuple):
     """What counts besides ACLs; None where it is not known. `parses_hosts`: the brokers match ranges, and do not
     compare the host of an ACL as text. `doubt`: why the ACLs may not decide about access, if the authorizer is not
-    Apache Kafka's."""
+    Apache Kafka's. `is_listed`: a broker has listed its settings, so an unknown one was given and is hidden."""
 
     super_users: frozenset[str] | None = frozenset()
     allow_without_acl: bool | None = False
     parses_hosts: bool | None = True
     doubt: str = ""
+    is_listed: bool = True
 
 
 def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
@@ -34,7 +35,7 @@ def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
     settings = _broker_settings(cluster, deadline, [SUPER_USERS, ALLOW_WITHOUT_ACL, _AUTHORIZER])
     doubt = _doubt(cluster, (settings or {}).get(_AUTHORIZER), deadline)
     if settings is None:
-        return AuthorizerSettings(None, None, doubt=doubt)
+        return AuthorizerSettings(None, None, doubt=doubt, is_listed=False)
     users, default = settings.get(SUPER_USERS, ""), settings.get(ALLOW_WITHOUT_ACL, "false")
     return AuthorizerSettings(
         None if users is None else frozenset(name.strip() for name in users.split(";") if name.strip()),

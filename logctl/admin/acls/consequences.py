@@ -39,6 +39,7 @@ from logctl.admin.journal.team_topics import TEAM_TOPICS
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.client.admin.acls import needs_parsing, range_support
 from logctl.client.admin.cluster import cluster_operations
+from logctl.client.admin.transactions import is_id_denied
 from logctl.client.description import Trait, description_of
 from logctl.client.names import or_near
 from logctl.common.errors import LogctlError
@@ -53,6 +54,7 @@ _KEEPING_ADVICE: Final = {
     True: "to keep the resource closed, first give it another ACL with `acl grant`",
 }
 _DELETIONS: Final = {"delete": "topic deletion", DELETE_RECORDS: "record deletion"}
+_UNUSED_ID: Final = "~logctl-without-acl"
 _PUNCTUATION: Final = str.maketrans("", "", "._-")
 _text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
 
@@ -76,6 +78,8 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from _own_losses(own, operator, settings)
     yield from access_rows(changes, topics, limit, warns_of_hypotheses=not plan.state_files)
     yield from _locked_out_readers(session, changes, topics or ())
+    if is_direct(plan, "acl") and settings.is_listed:
+        yield from _opened_topics(changes)
     yield from _kept_access(plan, present, settings, operator)
     yield from stranded_topics(transition)
     if is_hidden and any(not change.outcome.gained for change in changes):
@@ -122,7 +126,23 @@ def _read_acls(session: Session, added: Sequence[Rule]) -> tuple[list[Rule], Aut
     operator, is_hidden = _operator(session), settings.super_users is None
     if is_hidden and operator and _is_super_user(session, operator, present, settings):
         settings = settings._replace(super_users=frozenset([operator]))
+    if settings.allow_without_acl is None:
+        settings = settings._replace(allow_without_acl=_probed_default(session, present, settings))
     return present, settings, is_hidden
+
+
+def _probed_default(session: Session, present: Sequence[Rule], settings: AuthorizerSettings) -> bool | None:
+    """Return whether a resource without ACLs is open, by the operator's own access to such a transactional id. None if
+    an ACL covers the id, or the operator has access and may be a super user."""
+    rules = (rule for rule in present if rule.resource_type == "transactional-id")
+    if settings.doubt or any(rule.resource_name == "*" or _UNUSED_ID.startswith(rule.resource_name) for rule in rules):
+        return None
+    with suppress(LogctlError):
+        if is_id_denied(session.cluster, _UNUSED_ID, session.deadline):
+            return False
+        if settings.super_users == frozenset():
+            return True
+    return None
 
 
 # -- gains and losses --------------------------------------------------------------------------------------------------
@@ -159,13 +179,7 @@ def _locked_out_readers(
 ) -> Iterator[Consequence]:
     """Yield the groups that are reading a topic which gets its first ACL, where the brokers hide whether such a topic
     is open. These readers show that it is, unless they are super users."""
-    closing = (
-        change
-        for change in changes
-        if (change.principal, change.resource_type, change.outcome.if_open) == (ANYONE, "topic", True)
-        if "read" in change.operations and not change.outcome.gained and _is_unnamed(change)
-    )
-    names = {name for change in closing for name in _matching(change, topics)}
+    names = {name for change in _by_hidden_default(changes, gained=False) for name in _matching(change, topics)}
     positions = GroupPositions(session, names)
     running = [(name, group) for name in names for group, count in positions.members_by_group(name).items() if count]
     if running:
@@ -175,6 +189,27 @@ def _locked_out_readers(
             "out all readers that it does not name"
         )
         yield warning(OTHERS_LOCKED_OUT, message, _KEEPING_ADVICE[False], topics=read, groups=groups)
+
+
+def _opened_topics(changes: Iterable[AccessChange]) -> Iterator[Consequence]:
+    """Yield the topics that lose their last ACL, where the brokers hide whether such a topic is open. They hide that
+    setting only if it was given."""
+    if names := sorted({change.pattern.name for change in _by_hidden_default(changes, gained=True)}):
+        message = (
+            f"{with_noun('topic', names)} would have no ACL, and so be open to everyone if {ALLOW_WITHOUT_ACL}=true; "
+            "the brokers hide the value of that setting"
+        )
+        yield warning(OPENED_TO_EVERYONE, message, _KEEPING_ADVICE[True], topics=names)
+
+
+def _by_hidden_default(changes: Iterable[AccessChange], *, gained: bool) -> Iterator[AccessChange]:
+    """Yield the changes by which everyone can newly read topics, or no longer, if a topic without ACLs is open."""
+    return (
+        change
+        for change in changes
+        if (change.principal, change.resource_type, change.outcome.if_open) == (ANYONE, "topic", True)
+        if "read" in change.operations and change.outcome.gained == gained and _is_unnamed(change)
+    )
 
 
 def _row(gained: bool, message: str, changes: Sequence[AccessChange]) -> Consequence:
@@ -374,7 +409,8 @@ def _own_losses(
     advice = "without alter on the cluster you cannot change ACLs, nor undo this change" if locking else ""
     if operator is None and locking:
         message = f"you may lose your own access: {_row_text(locking[:1], None)}; your login's principal is unknown"
-        yield warning("own-access-lost", message, advice, principal=None, locks_out=True)
+        kind = OPERATOR_LOCKED_OUT if any(map(_is_unconditional, locking)) else "own-access-lost"
+        yield warning(kind, message, advice, principal=None, locks_out=True)
     elif operator is not None and losses and operator not in (settings.super_users or ()):
         is_certain = any(map(_is_unconditional, locking or losses))
         ordered = [*locking, *(loss for loss in losses if loss not in locking)]

@@ -165,7 +165,7 @@ def test_a_change_that_misses_its_aim_or_reaches_further_leaves_the_access_as_it
     settles(lambda: [site.reads(topic) for topic in TOPICS], [True, True, False])
 
 
-def test_a_first_acl_locks_out_no_reader_and_a_last_acl_lets_in_nobody_unasked(site, cluster_name):
+def test_a_first_acl_locks_out_no_reader_and_a_last_acl_lets_in_nobody_unasked(site):
     other = "--principal", "User:other", "--operation", "read", "--topic", "free", "-y"
     with closing(Consumer({**site.config, "group.id": "open"})) as reader:
         reader.subscribe(["free"])
@@ -174,8 +174,7 @@ def test_a_first_acl_locks_out_no_reader_and_a_last_acl_lets_in_nobody_unasked(s
     assert site.reads("free")
     site.logctl("acl", "grant", *other)
     settles(lambda: site.reads("free"), False)
-    if cluster_name == OURS:  # Apache Kafka hides whether a topic without ACLs is open
-        assert run_command("acl", "revoke", *other, env=site.variables).code == 5
-        assert not site.reads("free")
+    assert run_command("acl", "revoke", *other, env=site.variables).code == 5
+    assert not site.reads("free")
     site.logctl("acl", "revoke", *other)
     settles(lambda: site.reads("free"), True)

@@ -26,7 +26,7 @@ from logctl.admin.acls.rules import (
 from logctl.admin.changes.guard import unallowed
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, Unsupported, UsageError
 
 PLAIN_KAFKA = Mock(fact=lambda _: Mock(obstacle=""))
 OPEN, HIDDEN_DEFAULT = {"allow_without_acl": True}, {"allow_without_acl": None}
@@ -234,7 +234,9 @@ def test_another_authorizer_is_a_doubt(monkeypatch, name, is_doubted):
 def assess(monkeypatch):
     """Return the consequences by kind, and the kinds that the check after the change reports."""
 
-    def assess(kept, added, removed, settings, operator="User:ann", rights=0, files=None):
+    def assess(kept, added, removed, settings, operator="User:ann", rights=0, files=None, is_denied=None):
+        probe = Mock(return_value=is_denied, side_effect=Unsupported("no such request") if is_denied is None else None)
+        monkeypatch.setattr(consequences, "is_id_denied", probe)
         calls = fix_results(
             monkeypatch,
             consequences,
@@ -337,9 +339,10 @@ def test_a_change_that_misses_its_purpose_warns_before_and_after(assess, kept, a
         ("", "deny ann read pay", "", ANN_IS_SUPER, {"super-user"}),
         ("", "allow bob read pay", "", OPEN, {"others-locked-out"}),
         ("", "", "allow bob read pay", OPEN, {"opened-to-everyone", "access-open"}),
-        # The brokers hide the setting, so there is no evidence.
+        # The brokers hide the setting's value, and the operator's own access does not show it.
         ("", "allow bob read pay", "", HIDDEN_DEFAULT, set()),
-        ("", "", "allow bob all pay", HIDDEN_DEFAULT, set()),
+        ("", "", "allow bob all pay", HIDDEN_DEFAULT, {"opened-to-everyone"}),
+        ("", "", "allow bob all pay", HIDDEN_DEFAULT | {"is_listed": False}, set()),
         # The command names what changes.
         ("", "allow * all pay", "", OPEN, set()),
         ("allow ann all cluster", "deny * all pay", "", OPEN, set()),
@@ -355,6 +358,12 @@ def test_a_change_that_misses_its_purpose_warns_before_and_after(assess, kept, a
 )
 def test_only_an_evident_harm_or_a_defeated_aim_refuses(assess, kept, added, removed, settings, refusing):
     found, _ = assess(kept, added, removed, settings)
+    assert {kind for kind, entry in found.items() if entry.refuses} == refusing
+
+
+@pytest.mark.parametrize(("is_denied", "refusing"), [(True, set()), (False, {"others-locked-out"})])
+def test_the_access_of_an_operator_who_is_no_super_user_shows_the_hidden_default(assess, is_denied, refusing):
+    found, _ = assess("", "allow bob read pay", "", {"allow_without_acl": None}, is_denied=is_denied)
     assert {kind for kind, entry in found.items() if entry.refuses} == refusing
 
 
