@@ -21,4 +21,4 @@ steps:
   - name: show the new sizes
     tell: >-
       ${topics.filter(t, t.name in compacted).map(t, t.name + ' has '
-        + (t.size_bytes == null ? 'an unknown size' : size_text(t.size_bytes)) + ' now, with all of its replicas')}
+        + (t.size_bytes == null ? 'an unknown size' : size_text(t.size_bytes)) + ' now, summed over its replicas')}

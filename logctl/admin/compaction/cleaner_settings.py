@@ -238,7 +238,7 @@ def _trigger(
             yield from replicas_left(
                 session, {replica: why for replica, why in lagging.items() if replica.topic == topic}
             )
-            yield from _unchecked(topic, {*search.unchecked, *unread})
+            yield from _unchecked(session, topic, {*search.unchecked, *unread}, sizes)
     deadline.renew()
     return outcomes
 
@@ -324,14 +324,20 @@ def closing_advice(session: Session, topic: str, numbers: Sequence[int]) -> str:
     return f"to close the active segments, {closing}"
 
 
-def _unchecked(topic: str, partitions: Iterable[TopicPartition]) -> Iterator[Remains]:
-    if numbers := by_topic(sorted(partitions)).get(topic):
-        message = (
-            f"old records may remain in {partitions_text(numbers)} of topic {topic}: "
-            "the records cannot be read, or are too many to compare all keys"
-        )
-        advice = f"to check a key, run: {Command(t'record consume {topic} --key KEY').line}"
-        yield Remains(warning("unknown", message, advice, topic=topic, partitions=numbers))
+def _unchecked(session: Session, topic: str, places: Iterable[TopicPartition], sizes: LogSizes) -> Iterator[Remains]:
+    """Yield the partitions whose keys were not all compared. The trigger fails for those that have not shrunk, because
+    nothing shows that the log cleaner has worked on them."""
+    shrunk = {replica.place for replica in sizes.shrunk}
+    numbers = by_topic(sorted(places)).get(topic, [])
+    reason = "the records cannot be read, or are too many to compare all keys"
+    advice = f"to check a key, run: {Command(t'record consume {topic} --key KEY').line}"
+    if cleaned := [number for number in numbers if (topic, number) in shrunk]:
+        message = f"old records may remain in {partitions_text(cleaned)} of topic {topic}: {reason}"
+        yield Remains(warning("unknown", message, advice, topic=topic, partitions=cleaned))
+    if same := [number for number in numbers if (topic, number) not in shrunk]:
+        message = f"no compaction was seen in {partitions_text(same)} of topic {topic}, and {reason}"
+        entry = warning("partitions-uncompacted", message, advice, topic=topic, partitions=same)
+        yield Remains(entry, fails=entry.kind not in session.allowed)
 
 
 def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -11,6 +11,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
+from logctl.wire.records import Record
 
 _PARTITIONS: Final = 10
 _OFFSETS: Final = 1000
@@ -131,12 +132,12 @@ def _repeats_key(cluster: Cluster, replica: AssignedReplica, span: Range, deadli
     if deadline.expired:
         return None
     seen: set[int] = set()
+    deleted: set[int] = set()
     for _, records, _ in replica_batches(cluster, replica.broker, replica.place, span, deadline):
-        for record in records:
-            if span.first <= record.offset < span.end:
-                if record.key is None or hash(record.key) in seen:
-                    return True
-                seen.add(hash(record.key))
+        for key in _hashes((record for record in records if span.first <= record.offset < span.end), deleted):
+            if key is None or key in seen:
+                return True
+            seen.add(key)
         if deadline.expired or len(seen) > _REMEMBERED_KEYS:
             return None
     return False
@@ -163,9 +164,23 @@ def _key_hashes(
     reader = SpanReader(cluster, fetch_options(committed=True), _TIMEOUT_S)
     reader.on_turn = stop_at_deadline
     reader.add(spans)
+    deleted: dict[TopicPartition, set[int]] = {place: set() for place in spans}
     with suppress(TimeoutError):
         for portion in (event for event in reader.events() if isinstance(event, Portion)):
-            keys = (record.key for records, _ in reader.records(portion) for record in records)
+            read = (record for records, _ in reader.records(portion) for record in records)
             is_last = portion.until >= spans[portion.partition].end
-            yield portion.partition, [None if key is None else hash(key) for key in keys], is_last
+            yield portion.partition, list(_hashes(read, deleted[portion.partition])), is_last
             stop_at_deadline()
+
+
+def _hashes(records: Iterable[Record], deleted: set[int]) -> Iterator[int | None]:
+    """Yield the hash of each record's key. A repeated tombstone replaces no value, and is left out. `deleted` collects
+    the hashes of the tombstones."""
+    for record in records:
+        if record.key is None:
+            yield None
+        elif record.value is not None:
+            yield hash(record.key)
+        elif hash(record.key) not in deleted:
+            deleted.add(hash(record.key))
+            yield hash(record.key)

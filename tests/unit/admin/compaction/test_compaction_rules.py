@@ -173,7 +173,7 @@ def test_temporary_values_without_a_journal_entry_stay_with_a_warning():
         ({"unrestored": DENIED}, ["b"], {}, []),
         ({"backoff_s": 60}, ["b"], {}, []),
         ({"left": {A0, B0}}, ["b"], {"a": True}, []),
-        ({"unchecked": {B0}}, [], {"b": False}, []),
+        ({"unchecked": {A0, B0}}, [], {"a": False, "b": True}, []),
         ({"follower": DOWN}, [], {"a": True}, []),
         ({"follower": OUT_OF_SYNC}, [], {"a": True}, []),
         ({"repeats": {A0_FOLLOWER: True}}, [], {"a": True}, []),

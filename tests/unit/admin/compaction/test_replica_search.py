@@ -21,7 +21,7 @@ ONE, TWO, THREE = (AssignedReplica("t", 0, broker) for broker in (1, 2, 3))
 
 
 def batches(*keys):
-    return [(None, [SimpleNamespace(offset=offset, key=key)], False) for offset, key in enumerate(keys)]
+    return [(None, [SimpleNamespace(offset=offset, key=key, value=b"")], False) for offset, key in enumerate(keys)]
 
 
 @pytest.mark.parametrize(
