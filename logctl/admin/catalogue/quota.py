@@ -167,6 +167,7 @@ def set_(
 
 @change(
     actions="quota.change",
+    risk=Risk.DISRUPTIVE,
     example={"limits": ["producer_byte_rate"], "user": "alice"},
     restricted_by=("user", "client", "limits"),
 )

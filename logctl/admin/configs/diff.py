@@ -11,6 +11,7 @@ from logctl.admin.configs.named import Named
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import HIDDEN, Config, Entity, describe_each
 from logctl.common.errors import UsageError
+from logctl.common.patterns import require_matches
 
 
 class Difference(NamedTuple):
@@ -36,10 +37,12 @@ def compared_pair(session: Session, other: Session, named: Named) -> tuple[str, 
 
 
 def namesake_differences(session: Session, other: Session, named: Named) -> list[DifferenceItem]:
-    """Return the differences of each selected topic from its namesake, and the topics that only one cluster has."""
+    """Return the differences of each selected topic from its namesake, and the topics that only one cluster has.
+    Raises OperationFailed for a name or pattern that matches in neither cluster."""
     ours, theirs = (_settings(side, named.existing_topics(side)) for side in (session, other))
-    if not (ours or theirs):
-        named.found(session)  # raises the error for a pattern that matches nothing
+    patterns = (*named.patterns, *(entity.name for entity in named.entities))
+    for sentence in require_matches(patterns, {topic.name for topic in (*ours, *theirs)}, "topic"):
+        session.front_end.warn(sentence)
     items: list[DifferenceItem] = []
     for topic in sorted(ours.keys() | theirs.keys()):
         if topic in ours and topic in theirs:

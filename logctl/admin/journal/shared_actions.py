@@ -147,7 +147,8 @@ SHARED_ARGUMENTS: Final[Mapping[str, Shape]] = {
         {
             "entity": list_of(object_of({"type": one_of("user", "client-id", "ip"), "name": nullable(text)}), 1),
             "limits": mapping_of(NAME, nullable(NUMBER)),
-        }
+        },
+        is_whole=FLAG,
     ),
     "user.delete": object_of({"name": NAME}, mechanisms=list_of(NAME)),
 }

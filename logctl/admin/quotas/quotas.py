@@ -11,7 +11,7 @@ import json
 import math
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import Consequence, warning
@@ -42,6 +42,7 @@ KINDS: Final = ("user", "client-id", "ip")
 class QuotaArguments(TypedDict):
     entity: list[dict[str, Any]]  # type and name
     limits: dict[str, float | None]
+    is_whole: NotRequired[bool]  # the command removes the quota, and has named no limit
 
 
 class Limit(NamedTuple):
@@ -367,8 +368,8 @@ def _as_stored(subject: Subject, stored: Collection[Subject]) -> Subject:
 
 
 class RemoveQuota(NamedTuple):
-    """Remove these limits of a subject, or all of them. A name that has a quota as it is typed is taken literally, so
-    that every stored quota can be removed."""
+    """Remove these limits of a subject, or after a confirmation all of them. A name that has a quota as it is typed is
+    taken literally, so that every stored quota can be removed."""
 
     subject: Subject
     limits: tuple[str, ...] = ()
@@ -384,7 +385,9 @@ class RemoveQuota(NamedTuple):
         stored = quotas_seen(snapshot)
         subject = self.subject if self.subject in stored else _as_stored(self.subject.as_meant, stored)
         if limits := self.limits or stored.get(subject):
-            return ChangeQuota(subject, dict.fromkeys(limits)).plan(snapshot)
+            plan = ChangeQuota(subject, dict.fromkeys(limits)).plan(snapshot)
+            asking = tuple(step._replace(arguments={**step.arguments, "is_whole": True}) for step in plan.steps)
+            return plan if self.limits else plan._replace(steps=asking)
         note = or_near(f"no quota is set for {subject.phrase}", [str(subject)], [*map(str, stored)])
         return Plan(f"change the quota of {subject.phrase}", notes=(note,))
 
@@ -414,6 +417,8 @@ class ImportQuotas(NamedTuple):
 
 
 def _quota_effects(arguments: QuotaArguments, context: StepContext) -> Iterator[Effect]:
+    if arguments.get("is_whole"):
+        yield Effect(Risk.DISRUPTIVE)
     for key, value in arguments["limits"].items():
         if value is not None and key in LIMITS and LIMITS[key].unit == "bytes" and is_small_rate(value):
             message = small_rate_warning(key, value, "a client")

@@ -180,11 +180,8 @@ def _alter(session: Session, given: GivenOptions) -> None:
             message = f"The topic {topic.name} currently has {there} partition(s); {wanted} would not be an increase."
         else:
             placed = _assignment(given)
-            change(
-                session,
-                "topic alter",
-                {"topic": topic.name, "partitions": wanted, "replica_assignment": _only_new(placed, there)},
-            )
+            growth = {"partitions": wanted, "replica_assignment": _only_new(placed, there), "start_groups": "none"}
+            change(session, "topic alter", {"topic": topic.name, **growth})
             continue
         raise ScriptFailure(message, "org.apache.kafka.common.errors.InvalidPartitionsException")
 

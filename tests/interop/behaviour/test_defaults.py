@@ -22,6 +22,12 @@ from support.clients.librdkafka import SILENCE
 from support.clusters.engine_matrix import APACHE, APACHE3, BESIDE_OTHER_TESTS, ONE_NODE, OURS, OURS3, only
 from support.waiting import settles, wait_until
 
+from logctl.admin.compaction.superseded import find_uncompacted
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Range
+from logctl.client.routing import Cluster
+
 DAY_MS = 86_400_000
 
 
@@ -227,6 +233,7 @@ def test_a_pattern_compares_namesakes(logctl, cluster, fresh):
         logctl("topic", "create", f"{name}.{suffix}", "-c", f"retention.ms={days}d")
     diff = "config", "diff", "--topics-matching", f"{name}.*", "-o", "json"
     assert logctl(*diff, "--to-bootstrap", cluster.bootstrap).json["differences"] == []
+    logctl(*diff, "--to-bootstrap", cluster.bootstrap, "--topic", f"{name}.typo", code=1)
     assert [entry["name"] for entry in logctl(*diff).json["differences"]] == ["retention.ms"]
 
 
@@ -246,7 +253,8 @@ def test_a_quota_is_stored_as_meant_or_refused(logctl, refusal, reference, fresh
     assert "10 MiB/s -> 1 MiB/s" in logctl(*lower).json["title"]
     for name in f"{user}-*", f"{user},gina", "default":
         assert refusal("quota", "set", NO_LOGINS, "--user", name, "producer_byte_rate=1MiB") == {"quota-unmatchable"}
-    logctl("quota", "delete", "--user", f"User:{user}")
+    logctl("quota", "delete", "--user", f"User:{user}", code=5)
+    logctl("quota", "delete", "--user", f"User:{user}", "-y")
     assert user not in stored()
 
 
@@ -322,6 +330,9 @@ def test_an_erasure_writes_no_marker(logctl, settings, table):
     records, end = read(settings, table)
     assert [record for record in records if record[1]] == [(b"ann", b"1")]
     assert end == 3 + records.count((b"bob", None))
+    with Client(parse_addresses(settings["bootstrap.servers"])) as client:  # no later trigger misses its aim
+        left = find_uncompacted(Cluster(client), {(table, 0): Range(0, end)}, Deadline(30))
+    assert left == (set(), set())
 
 
 # -- rollbacks ---------------------------------------------------------------------------------------------------------
