@@ -33,8 +33,7 @@ def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[
 def closed_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     for topic in view.closed_topics:
         if refusals := "; ".join(topic.refusals()):
-            finishing = "" if topic.returned else f"finish the {topic.purpose}, or "
-            hint = f"{finishing}reopen the topic: {Command('cluster health')} shows the commands"
+            hint = f"finish the {topic.purpose}, or reopen the topic: {Command('cluster health')} shows the commands"
             yield finding_of(FindingSeverity.CRITICAL, f"topic {topic.name}", refusals, hint)
 
 

@@ -13,14 +13,14 @@ from logctl.admin.restoring.read_back import PAUSE_TOOL, setting_changes
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.topics.seals import forget_seal, own_settings, record_seal
 from logctl.client.admin.builds import honour_closed_topics
-from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides, topic_settings
+from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides
 from logctl.client.deadline import Deadline, wait_for
 from logctl.client.description import description_of
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster
 from logctl.common.advice import Command
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unsupported
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unsupported
 from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked, is_sealed
 from logctl.wire.special_timestamps import LATEST
 
@@ -36,25 +36,11 @@ _TRANSACTION_S: Final = 75.0
 """The default transaction timeout of clients, and the time in which a coordinator notices it."""
 
 
-def may_mark(cluster: Cluster, name: str, deadline: Deadline) -> bool:
-    """Return whether logctl brokers let this user set the marker on a topic, which need not exist yet."""
-    refusals = set_topic_configs(cluster, {name: marked({}, "restore")}, "{}", deadline, validate_only=True)
-    return all(error.kafka_name == "UNKNOWN_TOPIC_OR_PARTITION" for error in refusals.values())
-
-
-def closing_obstacles(cluster: Cluster, names: Collection[str], deadline: Deadline) -> dict[str, str]:
-    """Return the reason for each of these existing topics that cannot be closed. Changes nothing."""
-    by_marker, description = honour_closed_topics(cluster, deadline), description_of(cluster, deadline)
-    obstacles: dict[str, str] = {}
-    wanted = marked({}, "deletion") if by_marker else SEAL_SETTINGS
-    for name, settings in topic_settings(cluster, () if description.is_standard else names, deadline).items():
-        listed = None if isinstance(settings, LogctlError) else settings.values
-        for obstacle in filter(None, (description.topic_setting(setting, listed).obstacle for setting in wanted)):
-            obstacles.setdefault(name, obstacle)
-    if trials := {name: wanted for name in names if name not in obstacles}:
-        for name, error in set_topic_configs(cluster, trials, "{}", deadline, validate_only=True).items():
-            obstacles[name] = f"the cluster refuses to set {' and '.join(wanted)} ({error.kafka_name})"
-    return obstacles
+def refused_markers(cluster: Cluster, names: Collection[str], purpose: Purpose, deadline: Deadline) -> set[str]:
+    """Return the topics on which logctl brokers do not let this user set the marker. The topics need not exist yet."""
+    trials = dict.fromkeys(names, marked({}, purpose))
+    refusals = set_topic_configs(cluster, trials, "{}", deadline, validate_only=True)
+    return {name for name, error in refusals.items() if error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION"}
 
 
 def shut_out_producers(cluster: Cluster, name: str, purpose: Purpose, deadline: Deadline) -> Topic:

@@ -23,8 +23,8 @@ from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
     await_last_records,
-    may_mark,
     places_of,
+    refused_markers,
     replace_settings,
     shut_out_producers,
 )
@@ -107,7 +107,7 @@ def choose_protection(cluster: Cluster, topic: str, deadline: Deadline) -> Prote
     deadline.renew()
     missing_right = ""
     if honour_closed_topics(cluster, deadline):
-        if may_mark(cluster, topic, deadline):
+        if not refused_markers(cluster, [topic], "restore", deadline):
             return Protection(by_brokers=True)
         missing_right = "alter-configs on the topic"
     elif cluster.offers("DescribeBuild") and not has_cluster_right(cluster, AclOperation.DESCRIBE, deadline):

@@ -7,12 +7,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.closing_marker import Marker, marker_of
-from logctl.admin.listings.wording import with_noun
 from logctl.admin.plugins import hooks
 from logctl.admin.restoring.denials import temporary_rules, visible_rules
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.restoring.unfinished import RestoreEnds, RestoreEntry, unfinished_restores
-from logctl.admin.topics.returning_seals import ReturnedSeal, returned_seals
 from logctl.admin.topics.seals import closing_of
 from logctl.client.admin.configs import topic_configs, topic_overrides
 from logctl.client.deadline import Deadline
@@ -34,7 +32,7 @@ _SIGNS: Final = (
 
 class ClosedTopic(NamedTuple):
     """`denied`: the principals of the topic's temporary ACLs. `plan`: the stopped plan, if the journal has it.
-    `entry`: of an unfinished restore from a backup. `returned`: the seal is that of a deleted namesake."""
+    `entry`: of an unfinished restore from a backup."""
 
     name: str
     configs: Mapping[str, str]
@@ -42,7 +40,6 @@ class ClosedTopic(NamedTuple):
     denied: Sequence[str] = ()
     plan: JournalledPlan | None = None
     entry: RestoreEntry | None = None
-    returned: ReturnedSeal | None = None
 
     @property
     def purpose(self) -> str:
@@ -52,26 +49,21 @@ class ClosedTopic(NamedTuple):
         """Yield a sentence for each way in which the topic refuses writes."""
         if self.marker:
             yield f"the topic is closed, and its producers get {self.marker.error_name}"
-        if self.returned:
-            yield f"producers get MESSAGE_TOO_LARGE from {with_noun('broker', self.returned.brokers)}"
         if self.denied:
             yield "temporary ACLs deny writes to the topic"
 
 
 def topics_left_closed(cluster: Cluster, topics: Mapping[str, Topic], deadline: Deadline) -> tuple[ClosedTopic, ...]:
     """Return the closed topics and the unfinished restores, unless their plan is running. Raises LogctlError."""
-    returned = returned_seals(cluster, topics, deadline)
-    resealed = tuple(ClosedTopic(name, {}, returned=seal) for name, seal in returned.items())
-    names = {topic.name for topic in _closed_topics(cluster, topics, deadline)} - returned.keys()
-    if not names:
-        return resealed
+    if not (names := {topic.name for topic in _closed_topics(cluster, topics, deadline)}):
+        return ()
     from logctl.admin.journal.cluster_plans import cluster_plans
 
     plans = cluster_plans(cluster)
     suspects = {name: topics[name] for name in names & topics.keys()}
     closed = _closed_topics(cluster, suspects, deadline)  # a plan may have ended meanwhile
     stopped = filter(None, (with_stopped_plan(topic, plans) for topic in closed if topic.name in names))
-    return (*resealed, *(topic for topic in stopped if not _has_ended_elsewhere(topic, deadline)))
+    return tuple(topic for topic in stopped if not _has_ended_elsewhere(topic, deadline))
 
 
 def _has_ended_elsewhere(topic: ClosedTopic, deadline: Deadline) -> bool:

@@ -226,10 +226,6 @@ def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outc
         from logctl.admin.topics.repeated_creation import settle_creation
 
         return settle_creation(session.cluster, creation, result, session.deadline)
-    if isinstance(result, CreatedTopic) and not dry and name not in TEAM_TOPICS:
-        from logctl.admin.topics.returning_seals import overwrite_deleted_seal
-
-        overwrite_deleted_seal(session.cluster, name, result.settings, session.deadline)
     error = result if isinstance(result, LogctlError) else None
     if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
         error.hint = PENDING_HINT

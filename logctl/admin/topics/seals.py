@@ -1,7 +1,7 @@
 """Stores the settings that a seal has replaced, beside the journal: on this machine, or in a shared cluster.
 
 Any writer of the team's topic can forge an entry. An entry therefore has only the seal's two settings, and counts only
-while its topic is sealed. The entry of a deleted topic stays for `returning_seals.py`.
+while its topic is sealed.
 """
 
 from __future__ import annotations
@@ -48,13 +48,6 @@ def forget_seal(cluster: Cluster, name: str) -> None:
     with suppress(LogctlError):
         if name in _SEALS.readable(cluster):
             _SEALS.remove(cluster, [name])
-
-
-def deletion_seals(cluster: Cluster) -> dict[str, str]:
-    """Return the id of each topic that was sealed for its deletion, by name. Raises LogctlError."""
-    if cluster.offers("DescribeBuild"):  # logctl's brokers forget the settings of a deleted topic
-        return {}
-    return {name: entry.topic_id for name, entry in _SEALS.readable(cluster).items() if entry.purpose == "deletion"}
 
 
 def closing_of(cluster: Cluster, topic: Topic) -> Marker | None:

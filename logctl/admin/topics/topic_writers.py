@@ -49,15 +49,19 @@ def observed_writes(session: Session, topics: Collection[str], watch_s: float) -
     if not topics:
         return {}
     cluster, deadline = session.cluster, session.renewed().deadline
-    described = cluster.refresh(deadline, list(topics)).topics
     reports = reported_clients(cluster, deadline, ClientFilter()).answers if cluster.offers("DescribeClients") else {}
     reported = {rate.topic for report in reports.values() for client in report.clients for rate in client.produced}
     written_ms = dict.fromkeys(reported.intersection(topics), now_ms() - _REPORTED_MS)
-    growing = _growing(session, {topic.name: range(len(topic.partitions)) for topic in described}, watch_s)
+    growing = growing_topics(session, topics, watch_s)
     return written_ms | dict.fromkeys(growing, now_ms())
 
 
-def _growing(session: Session, partitions: Mapping[str, range], watch_s: float) -> set[str]:
+def growing_topics(session: Session, topics: Collection[str], watch_s: float) -> set[str]:
+    """Return the topics whose end offsets grow within this time. Raises LogctlError."""
+    if not topics:
+        return set()
+    described = session.cluster.refresh(session.renewed().deadline, list(topics)).topics
+    partitions = {topic.name: range(len(topic.partitions)) for topic in described}
     before = edges(session.cluster, partitions, session.renewed().deadline, first=False)
     until_s = time.monotonic() + watch_s
     with session.front_end.progress() as show:

@@ -21,6 +21,7 @@ from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.other_producers import OtherProducer
 from logctl.admin.restoring.writer import new_producer
 from logctl.admin.topics import changes
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producing.producer import _NOT_APPENDED
@@ -139,7 +140,7 @@ def deletion(logctl, target, home):
     return "topic", "delete", target.name, "-y", "--context", "saving"
 
 
-@ONE_NODE
+@only(OURS)
 def test_no_record_is_acknowledged_after_the_last_save_and_a_failed_deletion_reopens(target, deletion, monkeypatch):
     late = []
 
@@ -154,7 +155,7 @@ def test_no_record_is_acknowledged_after_the_last_save_and_a_failed_deletion_reo
     assert target.write() is None
 
 
-@ONE_NODE
+@only(OURS)
 def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, cluster, target, deletion, monkeypatch):
     def run(*words):
         return run_command(*words, "--context", "saving", stdin=b"a\n")
@@ -182,12 +183,12 @@ def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, cluster, tar
     assert (target.write(), exported()) == (None, OWN)
 
 
-@ONE_NODE
+@only(OURS)
 @pytest.mark.parametrize("is_waiting", [True, False])
 def test_a_deletion_stops_if_another_client_reopens_the_topic(
     logctl, cluster, target, deletion, is_waiting, monkeypatch
 ):
-    setting = "flush.ms" if cluster.name == OURS else "max.message.bytes"
+    setting = "flush.ms"
 
     def reopen():
         logctl("config", "set", "--topic", target.name, f"{setting}=5000", "-y")
@@ -213,3 +214,15 @@ def test_a_deletion_stops_if_another_client_reopens_the_topic(
     cluster.barrier.wait()
     [topic] = logctl("topic", "describe", target.name, "-o", "json").json["topics"]
     assert (topic["configs"], target.values()) == (OWN | {setting: "5000"}, [b"late"])
+
+
+@only(APACHE)
+def test_a_topic_that_cannot_be_closed_is_not_deleted_while_it_is_written(target, deletion, monkeypatch):
+    def write_and_read(*arguments, **options):
+        assert target.write() is None
+        return edges(*arguments, **options)
+
+    monkeypatch.setattr("logctl.admin.topics.topic_writers.edges", write_and_read)
+    refused = run_in_process(*deletion)
+    assert (refused.code, refused.err.split()[-1]) == (5, "last-writes-unsaved")
+    assert target.values()

@@ -101,5 +101,5 @@ class SavedTopic:
     def _check_health(self):
         """Health fails exactly while the topic is closed."""
         own = {fact.field: value for fact, value in self.settings().items()}
-        is_closed = "configs.flush.ms" in own or own.get("configs.max.message.bytes") == "78"
+        is_closed = "configs.flush.ms" in own
         self.run("cluster health closed-topics", code=int(is_closed))

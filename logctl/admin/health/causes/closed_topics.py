@@ -33,19 +33,6 @@ def closed_topic_causes(evidence: Evidence, unexplained: Unexplained) -> list[Ca
 
 def closed_topic_cause(topic: ClosedTopic) -> Cause:
     """Return the cause with the commands that finish the work or give up."""
-    if topic.returned:
-        return cause(
-            "other",
-            "critical",
-            f"topic {topic.name}",
-            f"Topic {topic.name} refuses writes",
-            "; ".join(topic.refusals()),
-            hint="at a restart, Apache Kafka gave the topic the settings that had closed a deleted topic of this name",
-            remedies=[
-                change_remedy("reopen the topic", "config set", topic=[topic.name], settings=topic.returned.inherited)
-            ],
-            variant="sealed",
-        )
     stopped = topic.plan
     own = stopped if stopped and not stopped.is_foreign else None
     purpose, restore = topic.purpose, _known_restore(own, topic.name)

@@ -2,6 +2,9 @@
 
 The point does not exist when the deletion is planned. The step and its undo therefore share a label, which the point
 gets. When the undo is planned, its step is replaced with an ordinary restore of that point.
+
+Only logctl's brokers close a topic for its deletion. Apache Kafka can give a deleted topic's settings to a later topic
+of that name, which would then refuse writes. An open topic is deleted only if it got no record since its save.
 """
 
 from __future__ import annotations
@@ -24,49 +27,41 @@ from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.restoring.closing import (
-    FAILED,
     RETRIED,
     check_still_closed,
-    closing_obstacles,
+    refused_markers,
     replace_settings,
     shut_out_producers,
 )
 from logctl.admin.restoring.target import awaited_topic
-from logctl.admin.topics.seals import closing_of, own_settings, record_seal
+from logctl.admin.topics.seals import own_settings
 from logctl.admin.topics.sizes import topic_sizes
+from logctl.admin.topics.topic_writers import growing_topics
 from logctl.admin.topics.topics import TopicSelection
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.deadline import Deadline
-from logctl.client.description import description_of
 from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import ranges
 from logctl.common.advice import Command, advising
-from logctl.common.errors import (
-    AccessDenied,
-    Cancelled,
-    DeadlineExceeded,
-    LogctlError,
-    NotFound,
-    OperationFailed,
-    Unsupported,
-)
+from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, NotFound, OperationFailed
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 from logctl.services.backup.admin.saved_namesakes import restore_from, saved_namesakes
 from logctl.tier.location import url_of
-from logctl.wire.closed_topics import SEAL_SETTINGS, is_restoring
+from logctl.wire.closed_topics import is_restoring
 
 _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
 _WITHOUT: Final = "to delete without a backup, set LOGCTL_BACKUP=off for the command"
 _REOPEN_S: Final = 10.0
-_LOST: Final = "records that arrive after the last save are lost"
+_UNSAVED: Final = "last-writes-unsaved"
+_WATCH_S: Final = 0.5
 
 
 class SavedDeletion(TypedDict):
     store: StoreLocation
     name: str
     label: str
-    closes: NotRequired[bool]  # the topic is closed to producers before the last save
+    closes: NotRequired[bool]  # in a deletion: whether the topic is closed to producers before the last save
     brokers: NotRequired[list[int]]  # in an undo: the topic was kept on these brokers
 
 
@@ -109,7 +104,7 @@ def with_saving(plan: Plan, session: Session) -> Plan:
     unsaved = {name for name, topic in topics.items() if topic.internal and name not in TEAM_TOPICS}
     deleted = [_deleted_topic(step) for step in plan.steps if step.action == "topic.delete"]
     deleted = [name for name in deleted if name in topics and name not in unsaved]
-    obstacles = closing_obstacles(session.cluster, deleted, session.deadline) if deleted else {}
+    closed = _closable(session, deleted)
 
     def saving(step: Step) -> Step:
         name = _deleted_topic(step)
@@ -120,14 +115,14 @@ def with_saving(plan: Plan, session: Session) -> Plan:
         sentence = f"restore topic {name} with its records and groups from {url}"
         undo = Undo(_UNDELETE, sentence, {**saved, "brokers": placed} if placed else saved)
         if step.action == "topic.delete":
-            saved = {**saved, "closes": name not in obstacles}
+            saved = {**saved, "closes": name in closed}
         return step._replace(
             sentence=f"save topic {name} ({sizes.get(name, 'size unknown')}) in {url}, then {step.sentence}",
             arguments={**step.arguments, SAVE_FIRST: saved},
             undo=undo if step.action == "topic.delete" else None,
         )
 
-    warnings = [*_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted)]
+    warnings = [*_closing_warnings(session, deleted, closed), *comeback_warnings(session, deleted)]
     warnings += _hidden_group_warnings(session, deleted)
     return plan._replace(steps=tuple(map(saving, plan.steps))).with_consequences(warnings)
 
@@ -149,44 +144,24 @@ def _chosen_brokers(topic: Topic, running: Collection[int]) -> list[int]:
     return sorted(set(replicas)) if avoids_some else []
 
 
-def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mapping[str, str]) -> Iterator[Consequence]:
-    cluster, deadline = session.cluster, session.deadline
-    if topics := [name for name in deleted if name not in obstacles]:
-        names = join_names(topics)
-        if description_of(cluster, deadline).is_standard:
-            effect = RETRIED if honour_closed_topics(cluster, deadline) else FAILED
-            yield warning(
-                "deletion-closes-topics",
-                f"writes to {names} are refused from the last save on, so that no record is lost: {effect}",
-                topics=topics,
-            )
-            if effect == FAILED:
-                yield (
-                    warning(
-                        "seal-may-return",
-                        f"to use a deleted topic's name again, restore the topic or run {Command('topic create')}: "
-                        "after a restart of Apache Kafka, a topic that another client has created can refuse writes "
-                        f"too, which {Command('cluster health')} then reports",
-                        topics=topics,
-                    )
-                )
-        else:
-            yield (
-                warning(
-                    "last-writes-unsaved",
-                    f"stop the producers of {names}: if this cluster applies the settings that keep them out, "
-                    f"{FAILED}; otherwise {_LOST}",
-                    topics=topics,
-                )
-            )
-    for reason in dict.fromkeys(obstacles.values()):
-        topics = [name for name in deleted if obstacles.get(name) == reason]
-        names = join_names(topics)
-        yield warning(
-            "last-writes-unsaved",
-            f"stop the producers of {names}, which cannot be kept out because {reason}: {_LOST}",
-            topics=topics,
-        )
+def _closable(session: Session, names: Sequence[str]) -> list[str]:
+    """Return the topics that this user can close to producers."""
+    if not (names and honour_closed_topics(session.cluster, session.deadline)):
+        return []
+    refused = refused_markers(session.cluster, names, "deletion", session.deadline)
+    return [name for name in names if name not in refused]
+
+
+def _closing_warnings(session: Session, deleted: Sequence[str], closed: list[str]) -> Iterator[Consequence]:
+    if closed:
+        message = f"writes to {join_names(closed)} are refused from the last save on, so that no record is lost"
+        yield warning("deletion-closes-topics", f"{message}: {RETRIED}", topics=closed)
+    written = []
+    with suppress(LogctlError):  # the save reports a partition that cannot be read
+        written = sorted(growing_topics(session, set(deleted).difference(closed), _WATCH_S))
+    if written:
+        message = f"producers are writing to {with_noun('topic', written)}, so their last records would be in no backup"
+        yield warning(_UNSAVED, message, "stop the producers first", topics=written)
 
 
 def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) -> RunningAction:
@@ -216,7 +191,6 @@ class _Saving:
         self._session, self._saved, self._name = session, saved, saved["name"]
         self._before_closing: Topic | None = None
         self._closed: Topic | None = None
-        self._own: Mapping[str, str] = {}
 
     def events(self) -> Iterator[Event]:
         from logctl.services.backup.admin.create import CreateArguments, PointRun
@@ -227,18 +201,19 @@ class _Saving:
             for is_first in (True, False):
                 run = PointRun(session, arguments, saved["label"], rereads=is_first)
                 point = yield from run.events()
-                if is_first and saved.get("closes"):
-                    self._close(run.source.topics[name]["configs"])
+                if is_first and saved.get("closes") and honour_closed_topics(session.cluster, session.deadline):
+                    self._before_closing = awaited_topic(session.cluster, name, session.deadline)
+                    self._closed = shut_out_producers(session.cluster, name, "deletion", session.deadline)
+                reading = run.source.moved_groups(name)
                 now = ranges(session.cluster, run.ranges, False, session.deadline)
                 if self._closed:
                     check_still_closed(session.cluster, self._closed, session.deadline)
                 is_written = any(now[place].end > end for place, (_, end) in run.ranges.items())
-                reading = run.source.moved_groups(name)
                 if not (is_written or reading):
                     break
-            if is_written:
-                session.front_end.warn(
-                    f"producers still write to topic {name}; their last records are not in the backup"
+            if is_written and "closes" in saved and _UNSAVED not in session.allowed:
+                raise OperationFailed(
+                    f"producers still write to topic {name}", f"stop the producers first, or add --allow {_UNSAVED}"
                 )
             if reading:
                 session.front_end.warn(
@@ -251,17 +226,6 @@ class _Saving:
             raise _not_saved(error) from error
         session.front_end.note(f"saved topic {name} in backup point {point['id']}")
 
-    def _close(self, saved_configs: Mapping[str, str]) -> None:
-        cluster, deadline = self._session.cluster, self._session.deadline
-        topic = awaited_topic(cluster, self._name, deadline)
-        if (marker := closing_of(cluster, topic)) and not marker.purpose:  # sealed by another machine
-            record_seal(cluster, topic, "deletion", saved_configs)
-        self._before_closing, self._own = topic, own_settings(cluster, topic)
-        try:
-            self._closed = shut_out_producers(cluster, self._name, "deletion", deadline)
-        except (AccessDenied, Unsupported) as error:
-            self._session.front_end.warn(f"{error.message}; {_LOST}")
-
     def reopen(self) -> None:
         """Take the closing back. A topic that a restore had marked before stays closed."""
         if self._before_closing is None:
@@ -272,17 +236,12 @@ class _Saving:
                 self._name
             )
             if topic and topic.topic_id == self._before_closing.topic_id:
-                wanted = before if is_restoring(before) else self._without_seal(own_settings(cluster, topic))
+                wanted = before if is_restoring(before) else own_settings(cluster, topic)
                 replace_settings(cluster, topic, wanted, deadline)
         except LogctlError as error:
             self._session.front_end.warn(
                 f"topic {self._name} may still be closed to producers: {error.message}; run {Command('cluster health')}"
             )
-
-    def _without_seal(self, configs: Mapping[str, str]) -> dict[str, str]:
-        """Return the settings without the rest of a seal of which another client has changed a part."""
-        left = {name: self._own.get(name) for name, value in SEAL_SETTINGS.items() if configs.get(name) == value}
-        return {name: value for name, value in {**configs, **left}.items() if value is not None}
 
 
 def _not_saved(error: LogctlError) -> OperationFailed:

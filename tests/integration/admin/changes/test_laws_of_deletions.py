@@ -8,12 +8,11 @@ the topic is closed.
 from contextlib import ExitStack, closing
 from itertools import count
 from pathlib import Path
-from unittest.mock import Mock, patch
+from unittest.mock import patch
 
 import pytest
 from support.change_laws.judge import Law
-from support.change_laws.operator import Crash
-from support.change_laws.reader import Fact, StateReader
+from support.change_laws.reader import StateReader
 from support.change_laws.saved_deletion import SavedTopic
 from support.clients.backups import read_topic
 from support.clusters import apache
@@ -78,6 +77,7 @@ def own(model):
 def topic(port, model, tmp_path, monkeypatch):
     monkeypatch.setattr("logctl.admin.restoring.closing._QUIET_S", 0.001)
     monkeypatch.setattr("logctl.admin.restoring.guard._WATCH_S", 0.001)
+    monkeypatch.setattr("logctl.services.backup.admin.deletions._WATCH_S", 0.001)
     address = f"127.0.0.1:{port}"
     with closing(StateReader(address)) as reader:
         topic = SavedTopic(reader, address, model.context_options if model else f"-b {address}", tmp_path)
@@ -109,38 +109,18 @@ def test_a_refused_deletion_changes_nothing(topic, own, monkeypatch):
     topic.expect(Law.REFUSAL, topic.first_state)
 
 
-@pytest.mark.parametrize("kind", ["confluent-cloud"])
-@pytest.mark.parametrize("setting", ["max.message.bytes", "compression.type"])
-@pytest.mark.parametrize("reaction", ["refuses", "ignores"])
-def test_a_deletion_without_a_seal_warns_and_saves_the_own_settings(topic, model, setting, reaction, monkeypatch):
-    monkeypatch.setattr("logctl.admin.restoring.closing._IGNORED_S", 0.1)
-    model.ignores = lambda name: False
-    topic.create(OWN | PINNED)
-    with patch.object(model, reaction, lambda name, *_: name == setting):
-        assert "cannot be closed to producers" in topic.run(f"{topic.deletion} -y").err
-    topic.run("audit undo last -y")
-    topic.expect(Law.UNDO, topic.first_state)
-
-
 @pytest.mark.parametrize("kind", ["msk-serverless", CAPPED])
-@pytest.mark.parametrize("is_refused", [False, True])
-def test_another_machine_takes_the_settings_before_a_seal_from_the_store(topic, own, is_refused, monkeypatch):
+def test_a_topic_that_stays_open_is_not_deleted_while_each_save_misses_a_record(topic, own, port, monkeypatch):
+    def write_after_the_save(*_):
+        assert not topic.direct.run(f"record produce {topic.name} --partition 0", stdin=b"late\n").code
+        return []
+
     topic.create(own)
-    with (
-        patch(DELETE_REQUEST, side_effect=Crash),
-        patch("logctl.services.backup.admin.deletions._Saving.reopen"),
-        pytest.raises(Crash),
-    ):
-        topic.run(f"{topic.deletion} -y")
-    assert Fact("topic", topic.name, "configs.flush.ms") not in topic.settings()
-    bob = topic.new_operator("bob")
-    topic.run("cluster health closed-topics", bob, code=1)
-    if is_refused:
-        monkeypatch.setattr(DELETE_REQUEST, Mock(return_value=OperationFailed("the test refuses the deletion")))
-    topic.run(f"{topic.deletion} -y", bob, code=int(is_refused))
-    if not is_refused:
-        topic.run("audit undo last -y", bob)
-    topic.expect(Law.UNDO, topic.first_state)
+    monkeypatch.setattr("logctl.services.backup.admin.source.BackupSource.moved_groups", write_after_the_save)
+    topic.run(f"{topic.deletion} -y", code=1)
+    values = [value for records in read_topic(f"127.0.0.1:{port}", topic.name).values() for _, value, *_ in records]
+    assert values.count(b"late") == 2
+    topic.run(f"{topic.deletion} -y --allow last-writes-unsaved")
 
 
 @pytest.mark.parametrize("kind", [CAPPED])

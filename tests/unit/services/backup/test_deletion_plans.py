@@ -20,7 +20,7 @@ TRIM = Step("log.trim", "trim", {"cuts": [("orders", 0, 5)]})
 def with_saving(monkeypatch):
     """Plans a step in a cluster of three brokers. `brokers`: the only replica of each partition of orders."""
 
-    def planned(step, brokers=(1,), *, sees_all_groups=True, is_logctl=True):
+    def planned(step, brokers=(1,), *, sees_all_groups=True):
         partitions = tuple(Partition(n, broker, 0, (broker,), (broker,), ()) for n, broker in enumerate(brokers))
         topics = {"orders": Topic("orders", bytes(16), False, partitions)} if brokers else {}
         fix_results(
@@ -28,9 +28,9 @@ def with_saving(monkeypatch):
             deletions,
             observe_topics=SimpleNamespace(topics=topics),
             topic_sizes=SimpleNamespace(topics=[]),
-            closing_obstacles={},
-            description_of=SimpleNamespace(is_standard=True),
-            honour_closed_topics=is_logctl,
+            refused_markers=set(),
+            growing_topics=set(),
+            honour_closed_topics=True,
             describes_all_groups=sees_all_groups,
         )
         session = fixed_session(brokers=dict.fromkeys((1, 2, 3)))
@@ -64,10 +64,9 @@ def test_the_undo_keeps_the_brokers_of_a_topic_that_was_placed_on_purpose(with_s
         (DELETE, {}, []),
         (DELETE, {"sees_all_groups": False}, ["backup create"]),
         (TRIM, {"sees_all_groups": False}, []),
-        (DELETE, {"is_logctl": False}, ["topic create", "cluster health"]),
     ],
 )
-def test_a_deletion_warns_of_hidden_groups_and_of_a_seal_that_can_return(with_saving, step, options, commands):
+def test_a_deletion_warns_of_hidden_groups(with_saving, step, options, commands):
     assert commands_in(" ".join(with_saving(step, **options).warnings)) == commands
 
 

@@ -19,9 +19,9 @@ QUIET = {("t", 1): Range(0, 10)}
         pytest.param([""], 0, id="quiet"),
         pytest.param(["write", ""], 0, id="a write"),
         pytest.param(["commit", ""], 0, id="a commit"),
-        pytest.param(["write", "write"], 1, id="endless writes"),
+        pytest.param(["write", "write"], 0, id="endless writes before a trim"),
         pytest.param(["commit", "commit"], 1, id="endless commits"),
-        pytest.param(["write commit", "write commit"], 2, id="both without end"),
+        pytest.param(["write commit", "write commit"], 1, id="both without end"),
     ],
 )
 def test_what_comes_during_the_first_pass_is_saved_and_what_comes_later_is_warned_of(
