@@ -38,6 +38,7 @@ _IMPORTS = {
     "logctl.api.commands": "Commands",
     "logctl.api.exports": " ".join(name for name in vars(exports) if name.endswith("Export")),
     "logctl.api.plans": "Plan",
+    "logctl.api.records": "RecordIo",
     "logctl.api.results": "Rows",
     "logctl.api.values": "OMITTED Assignment Duration File Files Names Numbers Settings Size Time",
     "logctl.security.secrets": "Secret",
@@ -121,6 +122,7 @@ def _class_name(noun: str) -> str:
 
 def _noun_module(noun: str) -> str:
     base = f"{noun.title()}Export" if hasattr(exports, f"{noun.title()}Export") else "Commands"
+    base = "RecordIo" if noun == "record" else base
     summary = module_of(noun).__doc__.partition("\n")[0]
     body = f'\n\nclass {_class_name(noun)}({base}):\n    """{summary}"""\n\n' + "\n".join(map(_method, entries(noun)))
     if "Rows[" in body:

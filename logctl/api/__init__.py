@@ -18,6 +18,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.api.connection import Connection, connect
 from logctl.api.plans import Plan, UnusedPlanWarning
 from logctl.api.playbooks import PlaybookPlan
+from logctl.api.records import Produced, Record, Records
 from logctl.api.results import IncompleteRead, PlaybookResult, Result, Rows
 from logctl.common.errors import (
     AccessDenied,
@@ -51,6 +52,9 @@ __all__ = [
     "Plan",
     "PlaybookPlan",
     "PlaybookResult",
+    "Produced",
+    "Record",
+    "Records",
     "Result",
     "Risk",
     "Rows",

@@ -49,12 +49,13 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
     "group reset": (OptionGroup("New offsets", f"{_POSITION} to-current"),),
     "stream reset": (OptionGroup("New offsets", _POSITION),),
     "record produce": (
-        OptionGroup("Input", "value key-separator json csv key-column raw tombstones encode dry-run"),
+        OptionGroup("Input", "value key-separator json csv raw encode dry-run"),
         OptionGroup(
             "More input",
-            "encoding as-new json-column header-row column-names decimal-separator null-value key-format value-format",
+            "tombstones encoding as-new null-value key-format value-format timestamp",
             True,
         ),
+        OptionGroup("Tables", "key-column json-column header-row column-names decimal-separator", True),
         OptionGroup(
             "Producer", "partitioner find-keys compression acks idempotent transactional-id transaction-timeout", True
         ),

@@ -53,6 +53,9 @@ def classes() -> str:
         api.Result,
         api.PlaybookPlan,
         api.PlaybookResult,
+        api.Record,
+        api.Records,
+        api.Produced,
     ):
         members = {} if issubclass(owner, Exception) else _members(owner)
         blocks += [f"### {owner.__name__}", _description(owner), "\n".join(members.values())]

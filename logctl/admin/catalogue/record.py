@@ -212,11 +212,19 @@ def copy(
         bool, Argument("Leave out and count the records that the filters cannot examine, instead of stopping.")
     ] = False,
     skip_copied: Annotated[
-        bool, Argument("Leave out the records that earlier copies on this machine have brought to the same topic.")
-    ] = False,
+        bool | None,
+        Argument(
+            "Leave out the records that earlier copies have sent the same way, as the cluster remembers. Default: on.",
+            option="--skip-copied/--no-skip-copied",
+        ),
+    ] = None,
     skip_superseded: Annotated[
-        bool, Argument("With --to-origin, send only the correction, or else the newest dead letter, of each original.")
-    ] = False,
+        bool | None,
+        Argument(
+            "With --to-origin, send only the last dead letter of each original, such as its correction. Default: on.",
+            option="--skip-superseded/--no-skip-superseded",
+        ),
+    ] = None,
     rate: Annotated[float | None, Argument("Records to copy per second. Default: unlimited.")] = None,
     timestamps: Annotated[
         Literal["keep", "now"] | None,
@@ -259,8 +267,8 @@ def copy(
 ) -> Unresolved:
     """Copy records to another topic, or send dead letters back to their origin.
 
-    Copies cannot be undone, and replace the values in a compacted topic. Repeat the command to continue an interrupted
-    copy.
+    Copies cannot be undone, and replace the values in a compacted topic. A repeated command continues an interrupted
+    copy, and sends no record twice.
 
     Details:
     The command copies committed records, up to the end offsets of its preview. Keys, values and tombstones stay
@@ -274,7 +282,7 @@ def copy(
     given = {
         name: list(value) if isinstance(value, tuple) else value
         for name, value in dict(locals(), skip_record=None).items()
-        if value or value == ""
+        if value or value == "" or (value is False and name in ("skip_copied", "skip_superseded"))
     }
     from logctl.admin.copying.arguments import CopyFilters, copy_decoding
     from logctl.admin.copying.operation import CopyRecords

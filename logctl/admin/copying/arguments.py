@@ -52,7 +52,7 @@ class CopyHeaders(TypedDict):
 
 
 class EarlierCopy(TypedDict):
-    """What a finished or stopped copy has read of the offsets of a later copy."""
+    """In a plan of release 0.8.0, what an earlier copy has read of the offsets."""
 
     plan_id: str
     spans: list[list[int]]
@@ -64,14 +64,17 @@ class EarlierCopy(TypedDict):
 
 
 class _OptionalParts(TypedDict, total=False):
-    """What a plan stores only if the copy has filters or changes records. Plans of earlier releases lack these keys."""
+    """What a plan stores only where it applies. Plans of earlier releases lack these keys."""
 
     planned_ms: int  # the time to which '2h ago' in the search refers
     searched: str  # the filters in words
     skips_unreadable: bool  # records that the filters cannot examine are left out
     restores: bool  # dead letters lose their bookkeeping headers, and get the original's timestamp
     header_changes: CopyHeaders
-    leaves_out: list[EarlierCopy]  # the records that these copies have brought are not copied again
+    ledger: str  # the digest of the filters, if the cluster remembers what the copy sends
+    skips_copied: bool  # the records that the ledger has are not sent again
+    leaves_out: list[EarlierCopy]
+    skips_superseded: bool  # of the dead letters of one original, only the last is sent
     superseded: list[list[int]]  # the partition and the offset of each dead letter that is left out for a newer one
 
 
@@ -126,7 +129,9 @@ def copy_resource(copy: RecordCopy) -> Resource:
 
 
 def transactional_id_of(copy: RecordCopy) -> str:
-    """Return the transactional id. All copies of a source with one group share the id, and so fence each other."""
+    """Return the transactional id. The copies of one ledger, or else of one group, share it, and fence each other."""
+    if "ledger" in copy:
+        return f"{NAME_PREFIX}{copy['source']}>{'' if copy['to_origin'] else next(iter(copy['targets']))}"
     return NAME_PREFIX + (f"{copy['group']}-{copy['source']}" if copy["group"] else copy["id"])
 
 
@@ -152,12 +157,16 @@ def copy_sentence(copy: RecordCopy, count: int | None = None, noun: str = "recor
 
 
 def spans_text(copy: RecordCopy) -> str:
-    return join_names((f"{number}:{first}-{end}" for number, first, end in copy["spans"]), 8) or "none"
+    return ranges_text(copy["spans"])
+
+
+def ranges_text(spans: Iterable[Sequence[int]]) -> str:
+    return join_names((f"{number}:{first}-{end}" for number, first, end in spans), 8) or "none"
 
 
 def unreadable_advice(session: Session, given: dict[str, Any]) -> str:
     """Return the hint for a record that the filters cannot examine."""
-    from logctl.admin.records.selection import FORMAT_ADVICE
+    from logctl.admin.records.search.selection import FORMAT_ADVICE
 
     return f"{FORMAT_ADVICE}; to leave such records out, run `{copy_command(session, given, skip_unreadable=True)}`"
 

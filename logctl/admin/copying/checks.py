@@ -84,6 +84,13 @@ def _may_commit(session: Session, group: str) -> bool:
     return may_describe(cluster, {min(cluster.brokers): [group]}, deadline).get(group, True)
 
 
+def ledger_obstacle(session: Session, source: Session, group: str) -> str:
+    """Return why the cluster cannot remember a copy in this group, or ''."""
+    if source.cluster.cluster_id != session.cluster.cluster_id:
+        return "a group cannot have offsets of another cluster's topic"
+    return "" if _may_commit(session, group) else f"that needs Read on the groups with the prefix {NAME_PREFIX}"
+
+
 def transaction_obstacle(session: Session, copy: RecordCopy) -> str:
     """Return why the copy cannot use transactions, or ''."""
     cluster, deadline = session.cluster, session.deadline

@@ -13,11 +13,13 @@ from bisect import bisect_left
 from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import compress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from logctl.admin.copying.arguments import RecordCopy
+from logctl.admin.copying.ledger import LeftOut
 from logctl.admin.copying.pace import CopyPace
 from logctl.admin.copying.rewriting import changed_rows, changes_records
 from logctl.admin.copying.source import destinations, examined
@@ -46,8 +48,7 @@ from logctl.wire.record_rows import RecordRows
 from logctl.wire.records import BatchHeader, InvalidRecord, Record, check_batch, record_data
 
 if TYPE_CHECKING:
-    from logctl.admin.copying.repeats import CopiedRecords
-    from logctl.admin.records.selection import RecordSelection
+    from logctl.admin.records.search.selection import RecordSelection
 
 _DECODED_BYTES: Final = 3 << 20
 _RECORD_OBJECT_BYTES: Final = 200
@@ -72,7 +73,8 @@ class RefusedRecord(NamedTuple):
 class CopyChunk(NamedTuple):
     """The copies of a source partition's next records, up to `until`. `unrouted`: the offsets of the dead letters
     that go nowhere. `refused`: the record at `until`, if the copy must stop there. `unexamined`: the offset and
-    the reason of each record that is left out because the filters cannot examine it."""
+    the reason of each record that is left out because the filters cannot examine it. `copied`: the offsets of the
+    records in `batches`, if filters have selected them."""
 
     partition: int
     until: int
@@ -80,6 +82,7 @@ class CopyChunk(NamedTuple):
     unrouted: Sequence[int] = ()
     refused: RefusedRecord | None = None
     unexamined: Sequence[tuple[int, str]] = ()
+    copied: Sequence[int] = ()
 
 
 class _Unpacked(NamedTuple):
@@ -98,7 +101,7 @@ class _Routes(NamedTuple):
 
 
 class ChunkMaker:
-    """`limits`: the largest batch of each target whose settings are known. `copied`: the records to leave out."""
+    """`limits`: the largest batch of each target whose settings are known."""
 
     source: AdvisedCluster | None = None
     """The source's cluster, for advised commands."""
@@ -109,12 +112,11 @@ class ChunkMaker:
         selection: RecordSelection | None,
         limits: Mapping[str, int],
         pace: CopyPace,
-        copied: CopiedRecords | None = None,
+        left_out: LeftOut = LeftOut(),  # noqa: B008 - immutable
     ) -> None:
-        self._copied = copied
-        self._superseded = {(number, offset) for number, offset in copy.get("superseded", ())}
+        self._left_out = left_out
         self._copy, self._selection, self._limits, self._pace = copy, selection, limits, pace
-        self._needs_records = bool(selection or copied or copy["to_origin"] or changes_records(copy))
+        self._needs_records = bool(selection or copy["to_origin"] or changes_records(copy))
         is_altered = self._needs_records or copy["rate"]
         self._is_plain = copy["keeps_partitions"] and copy["keeps_timestamps"] and not is_altered
         self._most_records = max(1, int(copy["rate"] * _PACE_S)) if copy["rate"] else sys.maxsize
@@ -123,7 +125,8 @@ class ChunkMaker:
         """Yield the chunks of a portion, each sized by the pace at that moment. Raises UnreadableBatch."""
         try:
             batches = [(batch, header) for batch in portion.batches if (header := check_batch(batch)).count]
-            if self._is_plain and batches and batches[-1][1].last_offset < portion.until:
+            has_gaps = self._left_out.shared([(portion.partition[1], portion.since, portion.until)])
+            if self._is_plain and not has_gaps and batches and batches[-1][1].last_offset < portion.until:
                 yield from self._whole(portion, batches)
                 return
             for unpacked in _unpacked(batches):
@@ -158,17 +161,16 @@ class ChunkMaker:
         refused = None
         if self._needs_records:
             kept, records = self._candidates(unpacked, portion.since, len(kept))
+        if bounds := self._left_out.of(number).bounds:
+            is_wanted = np.searchsorted(bounds, rows.offsets[kept], "right") % 2 == 0
+            kept, records = kept[is_wanted], list(compress(records, is_wanted))
+        if self._needs_records:
             matching, doubts = examined(self._selection, copy["source"], records)
             if doubts and not copy.get("skips_unreadable"):
                 (offset, reason), doubts = doubts[0], []
                 error = UnexaminedRecord(f"the record could not be examined: {reason}")
                 refused = RefusedRecord(number, offset, error)
                 matching = [index for index in matching if records[index].offset < offset]
-            if self._copied:
-                repeats = self._copied.plans_by_offset(number, [records[index] for index in matching])
-                matching = [index for index in matching if records[index].offset not in repeats]
-            if self._superseded:
-                matching = [index for index in matching if (number, records[index].offset) not in self._superseded]
             kept, records = kept[matching], [records[index] for index in matching]
         rows = rows.chosen(kept)
         routes = self._routes(number, rows, records)
@@ -234,7 +236,8 @@ class ChunkMaker:
                 before = self._routed(number, rows, earlier, routes, codec) if len(earlier) else CopyChunk(number, 0)
                 return before if before.refused else before._replace(until=refused.offset, refused=refused)
             batches += [(place, batch) for batch in rewrite.batches]
-        return CopyChunk(number, int(rows.offsets[part[-1]]) + 1, batches, rows.offsets[part[~is_routed]].tolist())
+        chunk = CopyChunk(number, int(rows.offsets[part[-1]]) + 1, batches, rows.offsets[part[~is_routed]].tolist())
+        return chunk._replace(copied=rows.offsets[routed].tolist()) if self._selection else chunk
 
 
 def _partitions(copy: RecordCopy, source: int, rows: SourceRows, count: int) -> Numbers:

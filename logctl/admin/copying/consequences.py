@@ -9,14 +9,14 @@ from uuid import UUID
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
+from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy, copies_in, unreadable_warning
 from logctl.admin.copying.checks import known_settings
-from logctl.admin.copying.passed_records import superseded_warnings
+from logctl.admin.copying.ledger import LeftOut, ledger_of, read_ledger
+from logctl.admin.copying.left_out import left_out_of
 from logctl.admin.copying.progress import read_progress, remaining_copy
-from logctl.admin.copying.repeats import CopiedRecords, intervening_copies
 from logctl.admin.copying.rewriting import record_rewriter
-from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import (
     batch_records,
     committed_reader,
@@ -25,19 +25,25 @@ from logctl.admin.copying.source import (
     selection_of,
     source_session,
 )
-from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.records.key_placement import partition_count, partitioner_choice, topic_layout
+from logctl.admin.records.loading.target import (
+    RecordTarget,
+    age_consequences,
+    default_retention_ms,
+    identity_of,
+    unread_settings,
+)
+from logctl.admin.records.masked_record import MaskedRecord
 from logctl.admin.records.placement_rule import KeyLayout, Placement, placement_doubt, returned_keys_doubt
+from logctl.admin.records.reading import RecordReading
 from logctl.admin.records.record_view import find_registry
-from logctl.admin.records.selection import UnexaminedRecords
-from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
-from logctl.client.admin.configs import broker_settings
-from logctl.client.consuming.consumer import ConsumeOptions
+from logctl.admin.records.search.selection import UnexaminedRecords
+from logctl.admin.restoring.interim import is_compacting
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.common.advice import Command
-from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import Record
 
@@ -48,8 +54,7 @@ _SAMPLED_RECORDS: Final = 10_000
 _SAMPLED_BYTES: Final = 128 << 10
 _COMPARED_IDS: Final = 20
 """So many schema ids are compared between the two registries."""
-_DEFAULT_RETENTION_MS: Final = 7 * 86_400_000
-_RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
+_NEW_TIME: Final = "--timestamps now gives the copies the present time"
 
 
 class _Sample:
@@ -59,10 +64,11 @@ class _Sample:
     record. `offsets`: by key, where that record lies in the source. `sources`: the source partitions from which a key
     comes to a target partition. `is_outdated`: by selected key, whether the filters leave out the key's last record.
     `is_whole`: the sample has every record of the copy. `splits_keys`: the filters can select some records of a key,
-    and leave out others."""
+    and leave out others. `has_masked`: the masking rules hide a part of a record. `identities`: of the copies."""
 
-    def __init__(self, source: Session, copy: RecordCopy) -> None:
-        self.count, self.is_whole = 0, False
+    def __init__(self, source: Session, copy: RecordCopy, left_out: LeftOut) -> None:
+        self.count, self.is_whole, self.has_masked = 0, False, False
+        self.identities: set[int] = set()
         self.oldest_ms: dict[str, int] = {}
         self.last: dict[str, dict[bytes | None, tuple[int, int]]] = {name: {} for name in copy["targets"]}
         self.offsets: dict[bytes | None, str] = {}
@@ -73,12 +79,18 @@ class _Sample:
         selection, budget = selection_of(source, copy), Deadline(_READ_S)
         self.is_outdated: dict[bytes, bool] = {}
         self.splits_keys = selection is not None and not selection.is_by_key
-        for number, records in batch_records(committed_reader(source, copy["source"], copy["spans"], _SAMPLED_BYTES)):
+        topic, spans, masking = copy["source"], left_out.shortened(copy["spans"]), None
+        if _leaves_masks(source, copy):
+            masking = RecordReading(source.target, source.connection_settings).connect(source, [topic])
+        for number, batch in batch_records(committed_reader(source, topic, spans, _SAMPLED_BYTES)):
             if self.count >= _SAMPLED_RECORDS or (budget.expired and (self.count or selection)):
                 return
+            records = [record for record in batch if not left_out.of(number).has(record.offset)]
             matching, doubts = examined(selection, copy["source"], records)
             self.binary_finding = selection.binary_finding if selection else None
             kept = [records[index] for index in matching]
+            if masking and not self.has_masked:
+                self.has_masked = any(isinstance(masking.prepared(topic, record), MaskedRecord) for record in kept)
             if self.splits_keys:
                 self._follow_keys(records, set(matching))
             for offset, reason in doubts:
@@ -103,16 +115,22 @@ class _Sample:
 
     def _add(self, target: str, record: Record) -> None:
         self.count += 1
+        self.identities.add(identity_of(record))
         self.last[target][record.key] = record.timestamp, hash(record.value)
         if 0 <= record.timestamp <= self.oldest_ms.get(target, record.timestamp):
             self.oldest_ms[target] = record.timestamp
 
 
 def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield what a sample of the records shows. A failed check refuses only a copy that can replace values."""
+    """Yield what a sample of the records shows. A failed check refuses only a copy that can replace values, or
+    write masked data to another topic."""
     try:
         yield from _sampled_consequences(plan, session)
     except LogctlError as error:
+        for copy in copies_in(plan):
+            with source_session(session, copy["source_cluster"]) as source:
+                if _leaves_masks(source, copy):
+                    yield _unmasked(copy, is_certain=False)
         if not (names := sorted(plan.topics_losing_records)):
             raise
         message = f"the copies may replace newer values in {with_noun('topic', names)}, and that could not be checked"
@@ -123,9 +141,14 @@ def _sampled_consequences(plan: Plan, session: Session) -> Iterator[Consequence]
     for copy in map(remaining_copy, copies_in(plan)):
         settings = known_settings(session, copy["target_ids"])
         with source_session(session, copy["source_cluster"]) as source:
-            if read_progress(copy):
-                yield from _since_interruption(session, source, copy)
-            sample = _Sample(source, copy)
+            numbers = [number for number, _, _ in copy["spans"]]
+            has_ledger = "ledger" in copy and copy["target_ids"] and numbers
+            ledger = read_ledger(session, ledger_of(copy), copy["source"], numbers) if has_ledger else {}
+            sample = _Sample(source, copy, left_out_of(source, copy, ledger))
+            if sample.has_masked or (_leaves_masks(source, copy) and not sample.is_whole):
+                yield _unmasked(copy, is_certain=sample.has_masked)
+            if not (ledger or read_progress(copy)):
+                yield from _present_records(session, copy, sample)
             yield from _merged_keys(copy, sample, partition_count(source.cluster, copy["source"]))
             yield from _misplaced_keys(session, source, copy, sample)
             yield from _outdated_keys(source, copy["source"], sample)
@@ -149,51 +172,56 @@ def _sampled_consequences(plan: Plan, session: Session) -> Iterator[Consequence]
             if name in settings:
                 yield from _in_target(session, copy, name, settings[name].values, sample)
             elif name in copy["target_ids"]:
-                yield _unread_settings(name, is_empty=copy["targets"][name]["is_empty"])
+                yield unread_settings(name, is_empty=copy["targets"][name]["is_empty"])
             else:
-                values = {"retention.ms": str(_default_retention_ms(session))} | copy["new_settings"]
+                values = {"retention.ms": str(default_retention_ms(session))} | copy["new_settings"]
                 yield from _in_target(session, copy, name, values, sample)
 
 
-def _unread_settings(name: str, *, is_empty: bool) -> Consequence:
-    """Return the warning about a target whose settings cannot be read. An empty target has no values to lose."""
-    reason, advice = f"the settings of topic {name} cannot be read", "the check needs DescribeConfigs on the topic"
-    if is_empty:
-        return warning("retention-unchecked", f"copies may expire at once: {reason}", advice, topic=name)
-    message = f"copies may expire at once or replace newer values: {reason}"
-    return warning("target-unchecked", message, advice, topic=name)
+def _leaves_masks(source: Session, copy: RecordCopy) -> bool:
+    """Return whether the source has masking rules, and the copies go to a topic that has not had the records."""
+    is_own = copy["to_origin"] or (
+        copy["source_id"] in copy["target_ids"].values() and copy["source"] in copy["targets"]
+    )
+    return not is_own and bool(record_settings(source.target, source.connection_settings).masks)
 
 
-def _since_interruption(session: Session, source: Session, copy: RecordCopy) -> Iterator[Consequence]:
-    """Yield what other copies and loaded corrections mean for the rest of an interrupted copy."""
-    intervening = intervening_copies(session, copy)
-    if plans := [other["plan_id"] for other in intervening]:
-        message = f"this copy leaves out the records that {with_noun('plan', plans)} copied since its interruption"
-        yield note("copied-meanwhile", message, plans=plans)
-    if not (copy["to_origin"] and copy["spans"]):
+def _unmasked(copy: RecordCopy, *, is_certain: bool) -> Consequence:
+    message = (
+        f"the copies {'would' if is_certain else 'may'} have the data that the masking rules hide in topic "
+        f"{copy['source']}, because a copy has the stored bytes"
+    )
+    advice = "for a copy with masks, export the records, and load them with --allow masked-values"
+    return warning("copies-unmasked", message, advice, topic=copy["source"])
+
+
+def _present_records(session: Session, copy: RecordCopy, sample: _Sample) -> Iterator[Consequence]:
+    """Yield the harm of copies that a named target holds already, where no ledger or group shows what was sent."""
+    if copy["to_origin"] or copy["group"] or copy["given"].get("skip_copied") is False or not copy["keeps_timestamps"]:
         return
-    spans = {number: (first, end) for number, first, end in copy["spans"]}
-    options = ConsumeOptions(partitions=tuple(spans), committed=True, spans=spans, timeout_s=source.timeout_s)
-    with suppress(OperationFailed):  # the remaining records are gone, which the run reports
-        selection = CopySelection(source, copy["source"], options, None)
-        copied = CopiedRecords(source, copy["source"], None, [*copy.get("leaves_out", ()), *intervening])
-        selection.scan(selection_of(source, copy), None, copied, finds_origins=True, skips_copied=True)
-        selection.forget_superseded(copy.get("superseded", ()))
-        given = copy["given"] | {"skip_superseded": False, "skip_copied": True}
-        if copy["given"].get("skip_superseded"):
-            given["stop"] = given.get("stop") or "end"  # another range, so that the command plans anew
-        yield from superseded_warnings(session, selection, given)
-    session.deadline.renew()
+    [(name, target)] = copy["targets"].items()
+    is_own = name == copy["source"] and copy["source_cluster_id"] == session.cluster.cluster_id
+    if is_own or target["is_empty"] or name not in sample.oldest_ms:
+        return
+    with suppress(AccessDenied):
+        offsets = sum(end - first for _, first, end in copy["spans"])
+        if count := RecordTarget(session, name).repeated(sample.identities, sample.oldest_ms[name], offsets):
+            message = (
+                f"topic {name} already holds at least {counted(count, 'record')} of the copy, with the same timestamp, "
+                "key, value and headers"
+            )
+            advice = "copy a range without them; with --group, each run copies only the new records"
+            yield warning("records-repeated", message, advice, topic=name, records=count)
 
 
 def _in_target(
     session: Session, copy: RecordCopy, name: str, values: Mapping[str, str], sample: _Sample
 ) -> Iterator[Consequence]:
     if copy["keeps_timestamps"]:
-        yield from _by_age(name, values, sample)
+        yield from age_consequences(name, values, sample.oldest_ms.get(name, now_ms()), _NEW_TIME)
     if is_compacting(values) and None in sample.last[name]:
-        message = f"topic {name} is compacted, so the copy will stop at the first record without a key"
-        yield warning("copies-refused", message, "--key '*' leaves such records out", topic=name)
+        message = f"topic {name} is compacted, so the copy would stop at the first record without a key"
+        yield warning("records-refused", message, "--key '*' leaves such records out", topic=name)
     if is_compacting(values) and not copy["targets"][name]["is_empty"]:
         yield from _replaced_values(session, copy, name, sample)
 
@@ -262,35 +290,6 @@ def _misplaced_keys(session: Session, source: Session, copy: RecordCopy, sample:
             yield warning("keys-maybe-misplaced", message, topic=name)
     session.deadline.renew()
     source.deadline.renew()
-
-
-def _default_retention_ms(session: Session) -> int:
-    """Return the retention of a new topic; Kafka's default if the brokers do not report theirs."""
-    with suppress(LogctlError):
-        configs = next(iter(broker_settings(session.cluster, session.deadline, _RETENTION_UNITS_MS).values()))
-        values = {config.name: config.value for config in configs}
-        for name, unit_ms in _RETENTION_UNITS_MS.items():
-            if value := values.get(name):
-                return int(value) * unit_ms
-    return _DEFAULT_RETENTION_MS
-
-
-def _by_age(name: str, values: Mapping[str, str], sample: _Sample) -> Iterator[Consequence]:
-    if values.get("message.timestamp.type") == "LogAppendTime":
-        message = f"topic {name} has message.timestamp.type=LogAppendTime, so its copies get the time of the copy"
-        yield note("timestamps-replaced", message, topic=name)
-        return
-    age_ms, advice = (
-        now_ms() - sample.oldest_ms.get(name, now_ms()),
-        "--timestamps now gives the copies the present time",
-    )
-    age = f"the oldest record is {duration_text(age_ms)} old"
-    if is_expiring(values) and age_ms > (retention_ms := limit_of(values, "retention.ms")):
-        message = f"copies can expire at once: {age}, and topic {name} keeps records for {duration_text(retention_ms)}"
-        yield warning("copies-expire", message, advice, topic=name, age_ms=age_ms)
-    if age_ms > limit_of(values, "message.timestamp.before.max.ms"):
-        message = f"topic {name} will refuse copies: {age}, which exceeds message.timestamp.before.max.ms"
-        yield warning("copies-refused", message, advice, topic=name)
 
 
 def _replaced_values(session: Session, copy: RecordCopy, name: str, sample: _Sample) -> Iterator[Consequence]:

@@ -13,7 +13,6 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.consequence import Consequence, distinct, warning
 from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Step, merge_plans
 from logctl.admin.changes.snapshot import BY_STEP, Snapshot, SnapshotRequest, Topic
-from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying import checks
 from logctl.admin.copying.arguments import (
@@ -22,22 +21,20 @@ from logctl.admin.copying.arguments import (
     CopyFilters,
     CopyHeaders,
     CopyTarget,
-    EarlierCopy,
     RecordCopy,
     copies_in,
     copy_command,
     copy_resource,
     copy_sentence,
+    ranges_text,
     route_text,
-    skipped_advice,
     spans_text,
     unreadable_warning,
 )
 from logctl.admin.copying.kinds import copy_records
-from logctl.admin.copying.origins import RecordOrigin
-from logctl.admin.copying.passed_records import passed_warnings, superseded_warnings
+from logctl.admin.copying.ledger import LeftOut, SentRecords, filters_digest, ledger_group, read_ledger
+from logctl.admin.copying.passed_records import passed_warnings
 from logctl.admin.copying.progress import read_progress
-from logctl.admin.copying.repeats import CopiedRecords, colleagues_warnings, earlier_copies
 from logctl.admin.copying.rewriting import header_lines, parse_assignments
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_selection, source_session
@@ -45,9 +42,10 @@ from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
-from logctl.admin.listings.wording import counted, with_noun
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.records.key_placement import copy_placement
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.origins import RecordOrigin
+from logctl.admin.records.search.selection import RecordSelection
 from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.seals import own_settings
@@ -72,7 +70,8 @@ _INHERITED: Final = (
 
 
 class CopyRecords(NamedTuple):
-    """The arguments of `record copy`. Without a `target`, dead letters go to their origins."""
+    """The arguments of `record copy`. Without a `target`, dead letters go to their origins. `skips_copied` and
+    `skips_superseded` are None by default, which means true."""
 
     source: str
     target: str | None
@@ -96,8 +95,8 @@ class CopyRecords(NamedTuple):
     keeps_bookkeeping: bool = False
     dropped_headers: tuple[str, ...] = ()
     set_headers: tuple[str, ...] = ()
-    skips_copied: bool = False
-    skips_superseded: bool = False
+    skips_copied: bool | None = None
+    skips_superseded: bool | None = None
 
     def check(self) -> None:
         for name in filter(None, (self.source, self.target)):
@@ -106,8 +105,8 @@ class CopyRecords(NamedTuple):
             raise UsageError("--to-origin cannot be combined with --create or --origin-headers")
         if self.target and self.keeps_bookkeeping:
             raise UsageError("--keep-bookkeeping needs --to-origin", "a copy to a named target keeps all headers")
-        if self.skips_superseded and (self.target or self.at_most):
-            raise UsageError("--skip-superseded needs --to-origin, and cannot be combined with -n")
+        if self.skips_superseded is not None and self.target:
+            raise UsageError(f"--{'' if self.skips_superseded else 'no-'}skip-superseded needs --to-origin")
         if "" in self.dropped_headers:
             raise UsageError("--drop-header needs a name or a shell pattern")
         parse_assignments(self.set_headers)
@@ -144,9 +143,10 @@ class CopyRecords(NamedTuple):
         decisive = self._replace(
             create=False, rate=None, allow_repeats=False, keeps_timestamps=True, skip=None, given={}
         )
-        values = decisive[: self._fields.index("skips_unreadable")]
+        values: tuple[object, ...] = decisive[: self._fields.index("skips_unreadable")]
         headers = self.keeps_bookkeeping, self.dropped_headers, self.set_headers
-        values += (True,) * self.skips_copied + ("superseded",) * self.skips_superseded
+        values += {None: (), True: (True,), False: ("again",)}[self.skips_copied]
+        values += {None: (), True: ("superseded",), False: ("each",)}[self.skips_superseded]
         return sha256(json.dumps((*values, *headers) if any(headers) else values).encode()).hexdigest()[:16]
 
     def _last_copy(self, session: Session) -> tuple[JournalledPlan, RecordCopy, bool] | None:
@@ -164,22 +164,6 @@ class CopyRecords(NamedTuple):
     def _unfinished(self, session: Session) -> tuple[JournalledPlan, RecordCopy] | None:
         last = self._last_copy(session)
         return last[:2] if last and not last[2] else None
-
-    def _refuse_repeat_after_skip(self, session: Session, copy: RecordCopy) -> None:
-        """Raise Declined if the same command has skipped one of these offsets, because the operator then probably
-        wants only the skipped records."""
-        if self.group or not (last := self._last_copy(session)) or not (progress := read_progress(last[1])):
-            return
-        record, earlier, _ = last
-        if (earlier["source_id"], progress.target_ids) != (copy["source_id"], copy["target_ids"]):
-            return
-        firsts = {number: first for number, first, _ in copy["spans"]}
-        if any(firsts.get(number, math.inf) <= offset for number, offset in progress.skipped):
-            advice = skipped_advice(session, copy, progress.skipped)
-            raise Declined(
-                f"plan {record.plan_id} has already copied records of this range, which the target would get twice",
-                f"{advice}; to copy all records again, change the range, for example by --to end",
-            )
 
     def _check_skip(self, copy: RecordCopy | None) -> None:
         progress = read_progress(copy) if copy else None
@@ -253,10 +237,11 @@ class CopyRecords(NamedTuple):
         if self.start and selection.has_group_offsets:
             warnings.append(self._ignored_start(source))
         planned_ms = now_ms()
-        spans = selection.spans if self.target else selection.nearby_spans
-        earlier = earlier_copies(session, topic.id_text, spans, self.target)
-        filters = self._scanned(source, selection, planned_ms, earlier)
+        filters = record_selection(source, self.source, self.filters, planned_ms)
         searched = filters.description if filters else ""
+        digest, ledger = filters_digest(self.filters, searched), self._ledger(session, source, topic, selection.spans)
+        sent = LeftOut() if isinstance(ledger, str) or self.skips_copied is False else LeftOut.by_ledger(ledger, digest)
+        self._scan(selection, filters, sent)
         warnings += self._filter_warnings(session, selection, filters)
         if selection.origins:
             selection.leave_out(
@@ -264,32 +249,35 @@ class CopyRecords(NamedTuple):
             )
         if selection.unrouted and not (selection.origins or self.group):
             raise OperationFailed("; ".join(selection.unrouted_sentences()), selection.unrouted_hint(session))
-        warnings += [*self._repeat_warnings(session, selection), *selection.consequences]
-        warnings += superseded_warnings(session, selection, self.given)
+        warnings += [*self._left_out_warnings(session, selection, sent), *selection.consequences]
         warnings += self._redrive_warnings(session, selection)
         names = [self.target] if self.target else sorted(selection.origins)
-        if not selection.spans or (selection.count == 0 and not (self.group or selection.unexamined)):
-            which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
-            advice = filters.no_match_advice() if filters else ""
-            details = f"; searched for {searched}" * bool(searched) + f"; {advice}" * bool(advice)
-            notes = (f"topic {self.source} has no committed record {which}{details}",)
-            warnings += (
-                [warning("records-binary", filters.binary_warning)] if filters and filters.binary_warning else []
-            )
-            return Plan(f"copy records of topic {self.source}", notes=notes, consequences=tuple(warnings))
+        has_unsent = any(first < end for _, first, end in sent.shortened(selection.spans))
+        is_empty = (selection.count == 0 or not has_unsent) and not (self.group or selection.unexamined)
+        if not selection.spans or is_empty:
+            return self._empty_plan(filters, warnings, was_sent=bool(sent.shared(selection.spans)))
+        warnings += self._repeat_warnings(ledger, digest, selection.spans)
         warnings += passed_warnings(session, source, selection, self.group, self.given)
         copy = self._arguments(session, source, topic, selection.spans, names)
         copy["new_settings"] = new_settings
         if searched:
             copy.update({"planned_ms": planned_ms, "searched": searched, "skips_unreadable": self.skips_unreadable})
-        if self.skips_copied:
-            copy["leaves_out"] = earlier
-            warnings += colleagues_warnings(session, copy_resource(copy))
-        else:
-            self._refuse_repeat_after_skip(session, copy)
-        if self.skips_superseded:
-            copy["superseded"] = selection.leave_out_superseded()
+        if not isinstance(ledger, str):
+            copy.update({"ledger": digest, "skips_copied": self.skips_copied is not False})
+        if selection.superseded:
+            copy["superseded"] = selection.superseded
+        copy["repeats_because"] = _ON_REQUEST if self.allow_repeats else checks.transaction_obstacle(session, copy)
         return self._whole_plan(copy, selection, creation, warnings)
+
+    def _empty_plan(self, filters: RecordSelection | None, warnings: list[Consequence], *, was_sent: bool) -> Plan:
+        which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
+        parts = [f"topic {self.source} has no {'further ' * was_sent}committed record {which}"]
+        if filters:
+            parts += f"searched for {filters.description}", "" if was_sent else filters.no_match_advice()
+            if filters.binary_warning:
+                warnings = [*warnings, warning("records-binary", filters.binary_warning)]
+        notes = ("; ".join(filter(None, parts)),)
+        return Plan(f"copy records of topic {self.source}", notes=notes, consequences=tuple(warnings))
 
     def _whole_plan(
         self, copy: RecordCopy, selection: CopySelection, creation: Plan, warnings: list[Consequence]
@@ -309,7 +297,12 @@ class CopyRecords(NamedTuple):
             "such an offset"
         )
         reset = Command(t"group reset {self.group} --topic {self.source} --to-earliest", on=source.target)
-        return warning("start-ignored", message, f"to copy all records again, first run {reset}", group=self.group)
+        return warning(
+            "start-ignored",
+            message,
+            f"to copy all records again, first run {reset}, and add --no-skip-copied",
+            group=self.group,
+        )
 
     def _filter_warnings(
         self, session: Session, selection: CopySelection, filters: RecordSelection | None
@@ -320,22 +313,46 @@ class CopyRecords(NamedTuple):
             message = f"the filters cannot examine topic {self.source}, {selection.unexamined}"
             yield unreadable_warning(session, self.given, self.source, message)
 
-    def _repeat_warnings(self, session: Session, selection: CopySelection) -> Iterator[Consequence]:
-        is_narrowed = self.skips_superseded and not self.skips_copied
-        repeats = selection.repeats_without_superseded() if is_narrowed else selection.repeats
-        if not (count := repeats.total()):
-            if self.skips_copied:
-                message = "--skip-copied leaves nothing out, because this machine has copied none of these records"
-                yield warning("copied-left-out", message, plans=[], records=0)
+    def _ledger(
+        self, session: Session, source: Session, topic: Topic, spans: list[list[int]]
+    ) -> dict[int, SentRecords] | str:
+        """Return what the cluster remembers of this route, or why it cannot remember the copy."""
+        target = checks.existing_topics(session, [self.target]).get(self.target) if self.target else None
+        group = ledger_group(self.source, topic.id_text, self.target, target.id_text if target else "")
+        if obstacle := checks.ledger_obstacle(session, source, group):
+            return obstacle
+        if not spans or (self.target and not target):
+            return {}
+        return read_ledger(session, group, self.source, [number for number, _, _ in spans])
+
+    def _left_out_warnings(self, session: Session, selection: CopySelection, sent: LeftOut) -> Iterator[Consequence]:
+        if shared := sent.shared(selection.spans):
+            message = f"earlier copies have sent the records at {ranges_text(shared)}, which this copy leaves out"
+            advice = f"to send them again, run `{copy_command(session, self.given, skip_copied=False)}`"
+            yield warning("copied-left-out", message, advice, offsets=sum(end - first for _, first, end in shared))
+        if letters := selection.superseded:
+            places = join_names([f"{number}:{offset}" for number, offset in letters], 5)
+            message = (
+                f"{counted(len(letters), 'record')} (at {places}) will not go back, because the same original has a "
+                "later dead letter"
+            )
+            yield warning("superseded-left-out", message, "--no-skip-superseded sends each", records=len(letters))
+
+    def _repeat_warnings(
+        self, ledger: dict[int, SentRecords] | str, digest: str, spans: list[list[int]]
+    ) -> Iterator[Consequence]:
+        if self.skips_copied is False:
             return
-        plans = list(repeats)
-        finding = f"{with_noun('plan', plans)} {'have' if plans[1:] else 'has'} already copied {count:,} of the records"
-        if self.skips_copied:
-            yield warning("copied-left-out", f"{finding}, which this copy leaves out", plans=plans, records=count)
-        else:
-            message = f"{finding}, which the target would get twice"
-            advice = f"to copy only the others, run `{copy_command(session, self.given, skip_copied=True)}`"
-            yield warning("records-repeated", message, advice, plans=plans, records=count)
+        if isinstance(ledger, str):
+            if not (self.target or self.group):
+                message = f"the cluster cannot remember which dead letters have gone back: {ledger}"
+                yield warning("repeats-unremembered", message, "name a --group, whose offsets remember that")
+        elif doubtful := [span for span in spans if ledger.get(span[0], SentRecords()).may_repeat(digest, *span[1:])]:
+            message = (
+                f"copies with other filters have sent too many single records of {ranges_text(doubtful)} to remember "
+                "each, so the target may get records twice"
+            )
+            yield warning("records-repeated", message, "copy a later range, or to a new topic")
 
     def _redrive_warnings(self, session: Session, selection: CopySelection) -> Iterator[Consequence]:
         def original_command(origin: RecordOrigin, offset: int) -> str:
@@ -352,17 +369,12 @@ class CopyRecords(NamedTuple):
         yield from selection.missing.warnings(selection.origins, original_command)
         yield from selection.missing.doubts(self.source, selection.origins, exists)
 
-    def _scanned(
-        self, source: Session, selection: CopySelection, planned_ms: int, earlier: list[EarlierCopy]
-    ) -> RecordSelection | None:
-        """Read the records if the plan depends on them, and return the filters."""
-        filters = record_selection(source, self.source, self.filters, planned_ms)
-        if self.target is None or self.at_most or earlier or (self.group and filters):
-            copied = CopiedRecords(source, self.source, self.target, earlier)
-            selection.scan(
-                filters, self.at_most, copied, finds_origins=self.target is None, skips_copied=self.skips_copied
-            )
-        return filters
+    def _scan(self, selection: CopySelection, filters: RecordSelection | None, sent: LeftOut) -> None:
+        """Read the records if the plan depends on them."""
+        is_redrive = self.target is None
+        if is_redrive or self.at_most or (filters and (self.group or sent.shared(selection.spans))):
+            skips_superseded = is_redrive and self.skips_superseded is not False
+            selection.scan(filters, self.at_most, sent, finds_origins=is_redrive, skips_superseded=skips_superseded)
 
     def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[Consequence]:
         """Yield the warnings about the request. Raises UsageError for a topic that would be copied onto itself."""
@@ -370,10 +382,6 @@ class CopyRecords(NamedTuple):
         span = self._range()
         if message := empty_range_warning(span.start, span.stop):
             yield warning("range-empty", message)
-        if record_settings(source.target, source.connection_settings).masks:
-            yield warning(
-                "copies-unmasked", "the masking rules apply only to the filters: the copies have the unmasked data"
-            )
         if is_same_cluster and self.source == self.target:
             if self.group or not (
                 self.offsets or self.start or self.stop or self.at_most or any(self.filters.values())
@@ -450,10 +458,11 @@ class CopyRecords(NamedTuple):
             repeats_because="",
         )
         if self.target is None:
-            copy["restores"] = not self.keeps_bookkeeping
+            copy.update(
+                {"restores": not self.keeps_bookkeeping, "skips_superseded": self.skips_superseded is not False}
+            )
         if self.dropped_headers or self.set_headers:
             copy["header_changes"] = CopyHeaders(drop=list(self.dropped_headers), set=list(self.set_headers))
-        copy["repeats_because"] = _ON_REQUEST if self.allow_repeats else checks.transaction_obstacle(session, copy)
         return copy
 
 
@@ -491,5 +500,7 @@ def _summary(copy: RecordCopy) -> Iterator[str]:
     yield from header_lines(copy)
     if not copy["repeats_because"]:
         yield "delivery: each record once, by transactions; read_uncommitted consumers also see aborted copies"
+    if copy.get("skips_copied"):
+        yield "repetition: the cluster remembers the copied offsets, and a later copy leaves them out"
     if copy["group"]:
         yield f"progress: group {copy['group']} moves to the end of these offsets, also past records that are left out"

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from logctl.admin.copying.arguments import CopyHeaders, RecordCopy
-from logctl.admin.copying.origins import origin_headers, restored
+from logctl.admin.records.origins import origin_headers, restored
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import UsageError
 from logctl.common.patterns import text_matcher

@@ -3,8 +3,8 @@
 Theory of operation
 -------------------
 The copy advances from commit to commit. A commit waits for the acknowledgement of every batch, and then stores the next
-source offsets: in the transaction, or else afterwards. A run first fences the earlier runs with its transactional id,
-and only then reads the stored offsets. No transaction is open while the run yields an event or waits for its rate.
+source offsets and the ledger: in the transaction, or else afterwards. A run first fences the earlier runs with its
+transactional id, and only then reads both. No transaction is open while the run yields an event or waits for its rate.
 `pace.py` limits the bytes for which a commit waits.
 
 At a refused record, the run commits the records before that record, and stops. If later records of the source partition
@@ -24,7 +24,6 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import (
     NAME_PREFIX,
     UNREADABLE,
-    EarlierCopy,
     RecordCopy,
     copy_command,
     copy_resource,
@@ -37,19 +36,22 @@ from logctl.admin.copying.arguments import (
 )
 from logctl.admin.copying.checks import check_group, check_topics, known_settings
 from logctl.admin.copying.chunks import ChunkMaker, CopyChunk, RefusedRecord, UnexaminedRecord
-from logctl.admin.copying.progress import CopyProgress, read_progress, remaining_copy, save_progress
-from logctl.admin.copying.repeats import CopiedRecords, intervening_copies, named_target
+from logctl.admin.copying.ledger import NO_OFFSET, RETENTION_MS, LeftOut, SentRecords, ledger_of, read_ledger
+from logctl.admin.copying.left_out import left_out_of, superseded_since
+from logctl.admin.copying.offset_sets import OffsetSet
+from logctl.admin.copying.progress import CopyProgress, read_progress, save_progress
 from logctl.admin.copying.source import committed_reader, refuse_cancelled, selection_of, source_session
 from logctl.admin.copying.writer import CopyWriter
-from logctl.admin.listings.wording import counted, with_noun
-from logctl.admin.records.selection import FORMAT_ADVICE, RecordSelection, UnexaminedRecords
+from logctl.admin.listings.wording import counted
+from logctl.admin.records.search.selection import FORMAT_ADVICE, RecordSelection, UnexaminedRecords
 from logctl.admin.restoring.interim import limit_of
 from logctl.client.admin.groups import delete_group
-from logctl.client.admin.offsets import alter_offsets, stable_offsets
+from logctl.client.admin.offsets import alter_offsets, keep_offsets, stable_offsets
 from logctl.client.admin.transactions import describe_transactions
 from logctl.client.consuming.span_reader import Notice, Portion, PositionMoved
 from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Deadline, now_ms, wait_for, wait_until
+from logctl.client.positions import TopicPartition, ranges
 from logctl.client.producing.producer import ProduceOptions
 from logctl.client.producing.rate_limit import RateLimit
 from logctl.client.producing.transaction_errors import TransactionAbortable
@@ -89,7 +91,12 @@ class _CopyRun:
         self._expired: list[tuple[int, int, int]] = []
         self._transaction: TransactionalProducer | None = None
         self._selection: RecordSelection | None = None
-        self._intervening: list[EarlierCopy] = []
+        self._ledger_group = ""
+        self._ledger: dict[int, SentRecords] = {}
+        self._left_out = LeftOut()
+        self._superseded = LeftOut().with_places(copy.get("superseded", ()))
+        self._copied: dict[int, list[int]] = {}
+        """By partition, the offsets that the filters have selected since the last commit."""
         self._count = 0
         self._age = Deadline(_COMMIT_S)
 
@@ -101,8 +108,16 @@ class _CopyRun:
             check_group(self._source, copy["group"])
         self._fence()
         self._read_positions()
-        if read_progress(copy):
-            self._intervening = intervening_copies(self._session, remaining_copy(copy))
+        self._read_ledger()
+        if read_progress(copy) and (letters := superseded_since(self._source, copy, self._committed)):
+            self._left_out, self._superseded = (
+                self._left_out.with_places(letters),
+                self._superseded.with_places(letters),
+            )
+            self._session.front_end.warn(
+                f"{counted(len(letters), 'record')} will not go back, because the same original has a later dead "
+                "letter, which the next redrive sends"
+            )
         save_progress(copy, self._progress)
         earlier = self._total - self._left()
         try:
@@ -114,6 +129,7 @@ class _CopyRun:
                 self._session.front_end.note(f"the copy has finished {progress}; repeat the command to continue")
             raise
         self._await_markers()
+        self._keep_ledger()
         if refused:
             self._progress.refused = f"{refused.partition}:{refused.offset}"
             save_progress(copy, self._progress)
@@ -178,6 +194,51 @@ class _CopyRun:
                 if [number, offset] not in self._progress.skipped:
                     self._progress.skipped.append([number, offset])
 
+    def _read_ledger(self) -> None:
+        copy, name = self._copy, self._copy["source"]
+        if "ledger" in copy:
+            self._deadline.renew()
+            self._ledger_group = ledger_of({**copy, "target_ids": self._progress.target_ids})
+            stored = read_ledger(self._session, self._ledger_group, name, self._ends, stable=True)
+            held = ranges(self._session.cluster, [(name, number) for number in stored], False, self._deadline)
+            self._ledger = {number: entry.since(held[name, number].first) for number, entry in stored.items()}
+        self._left_out = left_out_of(self._source, copy, self._ledger)
+
+    def _ledger_after(self, positions: dict[int, int]) -> dict[int, SentRecords]:
+        """Return the entries that change with a commit of these positions."""
+        entries = {}
+        for number, end in positions.items() if self._ledger_group else ():
+            places = [*self._unrouted, *(doubt[:2] for doubt in self._unexamined)]
+            passed = (offset for partition, offset in places if partition == number)
+            unsent, first = OffsetSet.of_each(passed), self._committed[number]
+            read = unsent.gaps(first, end := max(first, end))
+            if self._selection:
+                sent = OffsetSet.of_each(self._copied.get(number, ())).within(first, end)
+            else:
+                sent = unsent.union(self._superseded.of(number)).gaps(first, end)
+            if sent.bounds:
+                entries[number] = self._ledger.get(number, SentRecords()).after(self._copy["ledger"], read, sent)
+        return entries
+
+    def _commit_of(
+        self, entries: dict[int, SentRecords]
+    ) -> tuple[dict[TopicPartition, int], dict[TopicPartition, str]]:
+        """Return the offsets and the metadata that store these entries."""
+        texts = {(self._copy["source"], number): entry.text() for number, entry in entries.items()}
+        return dict.fromkeys(texts, NO_OFFSET), texts
+
+    def _keep_ledger(self) -> None:
+        """Commit the ledger with its long retention. A cluster that refuses this keeps it as long as any offset."""
+        if self._ledger:
+            offsets, texts = self._commit_of(self._ledger)
+            details = {place: (text, -1) for place, text in texts.items()}
+            try:
+                keep_offsets(self._session.cluster, self._ledger_group, offsets, details, RETENTION_MS, self._deadline)
+            except LogctlError as error:
+                self._session.front_end.warn(
+                    f"the cluster remembers this copy only for its offsets.retention.minutes: {error.message}"
+                )
+
     def _copy_up_to(self, ends: dict[int, int]) -> Generator[Event, None, RefusedRecord | None]:
         """Copy up to these offsets, or up to a refused record, which is returned."""
         self._await_targets()
@@ -196,6 +257,7 @@ class _CopyRun:
             self._reached[chunk.partition] = chunk.until
             self._unrouted += [(chunk.partition, offset) for offset in chunk.unrouted]
             self._unexamined += [(chunk.partition, *doubt) for doubt in chunk.unexamined]
+            self._copied.setdefault(chunk.partition, []).extend(chunk.copied)
             writer.write(chunk)
             if (self._age.expired or rate.wait_s) and self._commit(writer):
                 left = self._left()
@@ -205,7 +267,7 @@ class _CopyRun:
         refuse_cancelled(self._session)
         refused = min(writer.refused, key=lambda record: record[:2], default=None)
         if refused and (not is_committed or self._committed[refused.partition] < refused.offset):
-            self._reached, self._unrouted, self._expired, self._unexamined = {}, [], [], []
+            self._forget_uncommitted()
             self._fence()
             self._read_positions()
             return (yield from self._copy_up_to({refused.partition: refused.offset})) or refused
@@ -216,13 +278,11 @@ class _CopyRun:
         settings = known_settings(self._session, copy["targets"])
         limits = {name: limit_of(known.values, "max.message.bytes") for name, known in settings.items()}
         self._selection = selection_of(source, copy)
-        earlier = [*copy.get("leaves_out", ()), *self._intervening]
-        copied = CopiedRecords(source, copy["source"], named_target(copy), earlier) if earlier else None
-        maker = ChunkMaker(copy, self._selection, limits, writer.pace, copied)
+        maker = ChunkMaker(copy, self._selection, limits, writer.pace, self._left_out)
         maker.source = source.target
-        reader = committed_reader(
-            source, copy["source"], [(number, self._committed[number], end) for number, end in ends.items()]
-        )
+        spans = self._left_out.shortened((number, self._committed[number], end) for number, end in ends.items())
+        yield from (CopyChunk(number, first) for number, first, _ in spans if first > self._committed[number])
+        reader = committed_reader(source, copy["source"], spans)
 
         def commit_while_waiting() -> None:
             if self._deadline.cancelled or self._age.elapsed_s > 4 * _COMMIT_S:
@@ -260,14 +320,20 @@ class _CopyRun:
     def _store(self, positions: dict[int, int]) -> None:
         copy, progress = self._copy, self._progress
         offsets = {(copy["source"], number): offset for number, offset in positions.items()}
+        entries, deadline = self._ledger_after(positions), Deadline(self._session.timeout_s)
+        marks, texts = self._commit_of(entries)
         if self._transaction:
             self._begin()
             self._transaction.send_offsets(GroupMetadata(progress_group(copy)), offsets)
+            self._transaction.send_offsets(GroupMetadata(self._ledger_group), marks, texts)
             self._transaction.commit()
-        elif copy["group"]:
-            deadline = Deadline(self._session.timeout_s)
-            if error := alter_offsets(Coordinators(self._source.cluster), copy["group"], None, offsets, deadline):
+        else:
+            coordinators, details = Coordinators(self._source.cluster), {at: (text, -1) for at, text in texts.items()}
+            if marks and (error := alter_offsets(coordinators, self._ledger_group, None, marks, deadline, details)):
                 raise error
+            if copy["group"] and (error := alter_offsets(coordinators, copy["group"], None, offsets, deadline)):
+                raise error
+        self._ledger |= entries
         self._committed |= positions
         progress.positions = {str(number): offset for number, offset in self._committed.items()}
         progress.unrouted += sum(offset < self._committed[number] for number, offset in self._unrouted)
@@ -277,8 +343,11 @@ class _CopyRun:
             if offset < self._committed[number]:
                 unexamined.add(copy["source"], number, offset, reason)
         progress.unexamined, progress.unexamined_examples = unexamined.count, unexamined.examples
-        self._reached, self._unrouted, self._expired, self._unexamined = {}, [], [], []
+        self._forget_uncommitted()
         save_progress(copy, progress)
+
+    def _forget_uncommitted(self) -> None:
+        self._reached, self._copied, self._unrouted, self._expired, self._unexamined = {}, {}, [], [], []
 
     def _abort(self) -> None:
         """End an open transaction, which would hold up the target's consumers until its timeout. This takes new
@@ -340,11 +409,9 @@ class _CopyRun:
             parts.append(f"earlier runs had finished {counted(earlier, 'offset')}")
             if copy["group"]:
                 parts.append("records written since the copy began wait for the next run")
-        if plans := [other["plan_id"] for other in self._intervening]:
-            parts.append(f"left out the records that {with_noun('plan', plans)} copied meanwhile")
         if any(copy["filters"].values()):
             searched = copy.get("searched") or "the filters"
-            is_empty = not (self._count or earlier)
+            is_empty = not (self._count or earlier or self._left_out.shared(copy["spans"]))
             parts.append(f"no record matches {searched}" if is_empty else f"searched for {searched}")
             if self._selection is not None:
                 parts += self._selection.result_notes(not is_empty)

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import mirror_side
 from logctl.admin.copying.arguments import CopyFilters, RecordCopy
-from logctl.admin.copying.origins import origin_of
-from logctl.admin.records.filters import Filters
-from logctl.admin.records.search_terms import Unexamined
+from logctl.admin.records.origins import origin_of
+from logctl.admin.records.search.filters import Filters
+from logctl.admin.records.search.terms import Unexamined
 from logctl.client.consuming.consumer import partition_counts
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.positions import TopicPartition
@@ -23,7 +23,7 @@ from logctl.common.errors import Cancelled
 from logctl.wire.records import Record
 
 if TYPE_CHECKING:
-    from logctl.admin.records.selection import RecordSelection
+    from logctl.admin.records.search.selection import RecordSelection
 
 _FETCHED_BYTES: Final = 8 << 20
 """From all brokers together."""
@@ -81,7 +81,7 @@ def record_selection(source: Session, topic: str, given: CopyFilters, now_ms: in
     if not any(given.values()):
         return None
     from logctl.admin.records.reading import DecodingChoice, RecordReading
-    from logctl.admin.records.selection import RecordSelection
+    from logctl.admin.records.search.selection import RecordSelection
 
     choice = DecodingChoice(**given["decoding"]) if "decoding" in given else DecodingChoice()
     with advising(source.target):

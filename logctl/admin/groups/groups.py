@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from logctl.client.positions import TopicPartition
 
 COPY_GROUP_PREFIX: Final = "logctl-copy-run-"
+SENT_GROUP_PREFIX: Final = "logctl-copy-sent-"
 """Begins the temporary group that holds the progress of a `record copy`."""
 PLAYBOOK_LOCK_GROUP: Final = "logctl-playbooks"
 """The group whose member holds the lock of playbooks. It reads no topic."""
@@ -43,7 +44,7 @@ class GroupSelection(NamedTuple):
 
     def includes(self, group: GroupOverview) -> bool:
         """Return whether a listed group is meant. Groups of changes and playbooks are meant only by their prefix."""
-        locks = LEASE_PREFIX, PLAYBOOK_LOCK_GROUP, COPY_GROUP_PREFIX
+        locks = LEASE_PREFIX, PLAYBOOK_LOCK_GROUP, COPY_GROUP_PREFIX, SENT_GROUP_PREFIX
         if group.name.startswith(locks) and not any(name.startswith(locks) for name in self.names):
             return False
         if self.states and group.state.lower() not in self.states:

@@ -13,7 +13,8 @@ A page's progress counts offsets, and only those of whole portions, so that the 
 its records. A page lists every match of [low, high). The progress may cover more: `rest` counts the matches that a full
 page has no room for, and `follow` keeps the counts of the records that it drops.
 
-Reading has no group and commits nothing. Records of a partition keep their order; partitions are merged by time.
+Only committed records are read. Reading has no group and commits nothing.
+Records of a partition keep their order; partitions are merged by time.
 
 Memory: a page holds at most 64 MiB of whole records, none of them larger than a MiB. Of others it keeps the first KiB
 of key, value and each header, of at most 50,000 records; `read_again` reads one of them whole.
@@ -30,20 +31,21 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.records.masked_record import MaskedRecord
 from logctl.admin.records.masks import MASK
-from logctl.admin.records.search_terms import Unexamined
-from logctl.client.consuming.abort_watch import AbortWatch
+from logctl.admin.records.search.terms import Unexamined
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.open_transactions import open_transactions_text
 from logctl.client.consuming.span_reader import Notice
 from logctl.client.consuming.time_search import resolve
 from logctl.client.deadline import Deadline
-from logctl.client.positions import END, Position, PositionKind, Range, TopicPartition, ranges
+from logctl.client.positions import BEGINNING, END, Position, PositionKind, Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.common.times import seconds_hint
 from logctl.wire.records import Record as Record  # the dashboard imports nothing from `wire`
+from logctl.wire.special_timestamps import LATEST
 
 if TYPE_CHECKING:
-    from logctl.admin.records.selection import RecordSelection
+    from logctl.admin.records.search.selection import RecordSelection
 
 PAGE_RECORDS: Final = 500
 """A page has at least so many records, where there are so many."""
@@ -63,7 +65,6 @@ _PORTION_BYTES: Final = 16 << 20
 _GROWTH: Final = 5
 _WHOLE_BYTES_MAX: Final = 1 << 20
 _MASK: Final = MASK.encode()
-_ABORTED: Final = "records of aborted transactions are included; `record consume --isolation read_committed` omits them"
 
 
 class BrowsedRecord(NamedTuple):
@@ -180,7 +181,7 @@ class TopicScan(NamedTuple):
         partitions = None if self.partition is None else (self.partition,)
         timeout_s = max(1.0, self.deadline.timeout_s)
         prefilter_in = None if self.selection is None else self.selection.prefilter_in
-        options = ConsumeOptions(stop=stop, partitions=partitions, at_most=at_most, timeout_s=timeout_s, rewinds=True)
+        options = ConsumeOptions(BEGINNING, stop, partitions, at_most, True, timeout_s, rewinds=True)
         consumer = Consumer(self.cluster, [self.topic], options._replace(prefilter_in=prefilter_in))
         consumer.on_turn = self.check
         return consumer
@@ -204,7 +205,7 @@ def at_position(scan: TopicScan, position: Position, at_least: int = PAGE_RECORD
         yield from _backwards(scan, _empty_page(scan, ends, held), wanted)
         return
     places = {(scan.topic, number): found for number, found in held.items()}
-    starts = resolve(scan.cluster, position, places, False, scan.deadline)
+    starts = resolve(scan.cluster, position, places, True, scan.deadline)
     begin = {number: min(max(starts[scan.topic, number], one.first), one.end) for number, one in held.items()}
     has_records = any(one.end > one.first for one in held.values())
     if has_records and all(begin[number] >= one.end for number, one in held.items()):
@@ -246,8 +247,8 @@ def _why_missing(offset: int, held: Range, records: Sequence[BrowsedRecord]) -> 
     if records and records[0].record.offset == offset:
         return ""
     if offset >= held.end:
-        return f"offset {offset:,} is not written yet"
-    reason = "was deleted" if offset < held.first else "was compacted away or is a transaction marker"
+        return f"offset {offset:,} is not written or not committed yet"
+    reason = "was deleted" if offset < held.first else "was compacted away, aborted, or is a transaction marker"
     following = f"next offset: {records[0].record.offset:,}" if records else "no record follows"
     return f"offset {offset:,} {reason}; {following}"
 
@@ -304,7 +305,6 @@ def follow(scan: TopicScan, page: RecordPage) -> Iterator[RecordPage]:
     scan.check()
     consumer.take(places, {(scan.topic, number): offset for number, offset in page.high.items()}, scan.deadline)
     reading = _Portion(scan, page)
-    consumer.on_walked = reading.aborts.walked
     page = page._replace(is_full=False, is_followed=True)
     yield page
     for event in consumer.read():
@@ -324,7 +324,6 @@ def follow(scan: TopicScan, page: RecordPage) -> Iterator[RecordPage]:
             high={**page.high, number: end},
             progress=reading.progress,
             start=None if dropped else page.start,
-            notices=reading.with_aborted(page.notices),
         )
         yield page
 
@@ -359,7 +358,17 @@ def _held(scan: TopicScan) -> dict[int, Range]:
     """What each partition holds. Raises OperationFailed for an unknown topic, UsageError for an unknown partition."""
     places = _with_leader(scan, scan.consumer().partitions(scan.deadline))
     scan.check()
-    return {place[1]: found for place, found in ranges(scan.cluster, places, False, scan.deadline).items()}
+    return {place[1]: found for place, found in ranges(scan.cluster, places, True, scan.deadline).items()}
+
+
+def _open_transactions(scan: TopicScan, held: Mapping[int, Range]) -> tuple[str, ...]:
+    """Return the notice of the open transactions that end the held ranges, if there are any."""
+    places = dict.fromkeys(((scan.topic, number) for number in held), LATEST)
+    ends = list_offsets(scan.cluster, places, False, scan.deadline)
+    behind = {place: LATEST for place in places if held[place[1]].end < ends[place]}
+    stable = list_offsets(scan.cluster, behind, True, scan.deadline) if behind else {}
+    blocked = {place: offset for place, offset in stable.items() if offset == held[place[1]].end}
+    return (open_transactions_text(blocked),) if blocked else ()
 
 
 def _with_leader(scan: TopicScan, places: Sequence[TopicPartition]) -> list[TopicPartition]:
@@ -370,7 +379,8 @@ def _with_leader(scan: TopicScan, places: Sequence[TopicPartition]) -> list[Topi
 def _empty_page(scan: TopicScan, offsets: Mapping[int, int], held: Mapping[int, Range]) -> RecordPage:
     leaders = scan.cluster.leaders.items() if scan.partition is None else ()
     offline = [number for (topic, number), leader in leaders if topic == scan.topic and leader.node_id < 0]
-    return RecordPage((), offsets, offsets, held, offline=tuple(sorted(set(offline) - set(held))))
+    page = RecordPage((), offsets, offsets, held, notices=_open_transactions(scan, held))
+    return page._replace(offline=tuple(sorted(set(offline) - set(held))))
 
 
 def _backwards(scan: TopicScan, page: RecordPage, at_least: int | None) -> Iterator[RecordPage]:
@@ -420,7 +430,6 @@ class _Portion:
         self.progress = page.progress._replace(total=page.progress.covered + ahead)
         self.notices = page.notices
         self.whole_bytes = _whole_bytes(page.records)
-        self.aborts = AbortWatch()
         self._scan = scan
         self._at_least = at_least
         self._offsets = 0
@@ -441,7 +450,6 @@ class _Portion:
         if self._consumer is None or not scan.is_search:  # a consumer prefilters only after its first records
             self._consumer, self._scanned = scan.consumer(at_most=None if scan.is_search else count), 0
         consumer = self._consumer
-        consumer.on_walked = self.aborts.walked
         places = {(scan.topic, number): span for number, span in spans.items()}
         firsts = {place: span[0] for place, span in places.items()}
         consumer.take(list(places), firsts, scan.deadline, {place: span[1] for place, span in places.items()})
@@ -453,13 +461,7 @@ class _Portion:
                 yield self.notices
             else:
                 self._found.setdefault(event.partition, []).extend(self.kept(event, consumer))
-        self.aborts.settle(scan.cluster)
-        self.notices = self.with_aborted(self.notices)
         self.progress = self.progress._replace(covered=before + count)
-
-    def with_aborted(self, notices: tuple[str, ...]) -> tuple[str, ...]:
-        """Return the notices, with the notice of aborted records if such a record was listed or counted."""
-        return (_ABORTED, *notices) if self.aborts.has_aborted and _ABORTED not in notices else notices
 
     def kept(self, event: Delivered, consumer: Consumer) -> list[BrowsedRecord]:
         """Return the records that are looked for, masked and, where they are large, cut."""
@@ -476,8 +478,6 @@ class _Portion:
             matched += prepared is not None
             if prepared is not None and self._at_least is not None:
                 found.append(self._fitted(scan.browsed(event.partition, stored, prepared)))
-        if matched:
-            self.aborts.shown((event.topic, event.partition), consumer.batch)
         scanned, self._scanned = consumer.scanned - self._scanned, consumer.scanned
         self._read_records += len(event.records)
         progress = self.progress

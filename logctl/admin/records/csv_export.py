@@ -64,6 +64,7 @@ def _part_cell(name: str, data: bytes | None, form: str, null: str, exact: dict[
         if name == "value" or null:
             exact[name] = None
         return null
+    form = form if type(data) is not bytes else text.exported_form(name, data, form)
     encoding = form if form in ("hex", "base64") else ""
     try:
         cell = text.in_form(data, form).decode()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import struct
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.records.text import DecodedJson, DecodedNumber, MaskedPayload, Undecodable
@@ -94,6 +95,15 @@ class PayloadDecoder:
                 if getattr(data, "id_header", None) is None or data[:1] != b"{":
                     raise  # else JSON may have inherited the header from the record that it was made of
         return loads(data.decode())
+
+    def with_branches(self, data: bytes) -> Any:
+        """Return the document of Avro data with the name of each union's branch; None for other data."""
+        if isinstance(data, DecodedJson):
+            return data.with_branches and data.with_branches()
+        if self._schemas is not None and self.has_schema(data):
+            with suppress(ValueError):
+                return self._schemas.with_branches(data)
+        return None
 
     def printed(self, data: bytes) -> str:
         """Return the compact JSON that --decode prints for data with a schema. Raises ValueError."""

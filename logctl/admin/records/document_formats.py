@@ -2,6 +2,7 @@
 
 JSON has fewer types. Bytes become base64, times ISO 8601, a key that is no string its JSON text, and a CBOR tag without
 a known meaning its content. Such a document is only for display: equal data cannot be encoded from it.
+The same holds for a document that logctl would encode to other bytes, because both formats have several encodings.
 """
 
 from __future__ import annotations
@@ -11,27 +12,38 @@ import datetime
 import io
 import json
 import math
-from collections.abc import Mapping
+import struct
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from decimal import Decimal
+from functools import partial
 from typing import Any, Final
 
 DOCUMENT_FORMATS: Final = {"msgpack": "MessagePack", "cbor": "CBOR"}
 DISPLAY: Final = "display"
 """The encoding of a document from which the stored data cannot be made again."""
+_FLOAT_32: Final = {"msgpack": b"\xca", "cbor": b"\xfa"}
 _DEPTH_MAX: Final = 100
 _TOO_DEEP: Final = f"the data is nested more than {_DEPTH_MAX} levels deep"
 
 
 class PlainDocument:
-    """`document`: the value with only the types of JSON. `is_exact`: no type had to change. Raises ValueError."""
+    """`document`: the value with only the types of JSON. `is_exact`: no type had to change. `is_narrow` says whether a
+    float was stored in 32 bits. Raises ValueError."""
 
-    def __init__(self, value: Any) -> None:
-        self.is_exact = True
+    def __init__(self, value: Any, is_narrow: Callable[[float], bool] = lambda number: False) -> None:
+        self.is_exact, self._is_narrow = True, is_narrow
         self.document = self._plain(value, 0)
 
     def _plain(self, value: Any, depth: int) -> Any:
-        if value is None or isinstance(value, str | int) or (isinstance(value, float) and math.isfinite(value)):
+        if value is None or isinstance(value, str | int):
             return value
+        if isinstance(value, float) and math.isfinite(value):
+            if not self._is_narrow(value):
+                return value
+            from logctl.schemas.codecs.codec import shortest_float
+
+            return shortest_float(value)
         if depth >= _DEPTH_MAX:
             raise ValueError(_TOO_DEEP)
         if isinstance(value, Mapping):
@@ -79,13 +91,34 @@ def _substitute(value: Any) -> Any:
 
 
 def read_document(data: bytes, form: str) -> PlainDocument:
-    """Return the one value that the data holds. Raises ValueError."""
+    """Return the one value that the data holds. It is exact if it encodes to the same data. Raises ValueError."""
     try:
-        return PlainDocument(_from_msgpack(data) if form == "msgpack" else _from_cbor(data))
+        value = _from_msgpack(data) if form == "msgpack" else _from_cbor(data)
+        plain = PlainDocument(value, partial(_is_stored_narrow, data, _FLOAT_32[form]))
     except RecursionError:
         raise ValueError(_TOO_DEEP) from None
     except (ValueError, TypeError, OverflowError) as error:
         raise ValueError(f"the data cannot be read as {DOCUMENT_FORMATS[form]}: {error}") from None
+    plain.is_exact = plain.is_exact and _encoded(plain.document, form) == data
+    return plain
+
+
+def _is_stored_narrow(data: bytes, marker: bytes, number: float) -> bool:
+    """Return whether the data has the number as a float of 32 bits. The decoders return every float with 64 bits."""
+    if marker not in data:
+        return False
+    with suppress(OverflowError):
+        packed = struct.pack(">f", number)
+        return struct.unpack(">f", packed) == (number,) and marker + packed in data
+    return False
+
+
+def canonical_text(data: bytes, form: str) -> bytes:
+    """Return a text that is equal for all encodings of one document; other data as it is."""
+    try:
+        return json.dumps(read_document(data, form).document, sort_keys=True, separators=(",", ":")).encode()
+    except ValueError:
+        return data
 
 
 def _from_msgpack(data: bytes) -> Any:
@@ -122,6 +155,10 @@ def document_bytes(text: bytes, form: str) -> bytes:
         raise ValueError(f"the text is not JSON: {error}") from None
     if not PlainDocument(loaded).is_exact:
         raise ValueError("a number is outside the range of a double")
+    return _encoded(loaded, form)
+
+
+def _encoded(loaded: Any, form: str) -> bytes:
     if form == "cbor":
         import cbor2
 

@@ -31,7 +31,9 @@ class JsonPathStep(NamedTuple):
     def places(self, node: Any, folded_names: Collection[str] = ()) -> Iterator[Place]:
         """`folded_names`: match these names in any case, instead of the step's name."""
         for one in _with_descendants(node) if self.deep else (node,):
-            if _is_branch(one) and not (self.deep or folded_names or self.key is None or self.key in one):
+            if _is_branch(one) and not folded_names and (name := _branch_named(one, self.key)):
+                yield one, name
+            elif _is_branch(one) and not (self.deep or folded_names or self.key is None):
                 yield from self.places(*one.values())
             elif isinstance(one, dict):
                 if self.key is None:
@@ -78,6 +80,12 @@ class JsonPath(NamedTuple):
 def _is_branch(node: Any) -> bool:
     """Whether the node is a codec's `NamedBranch`, whose module is slow to import."""
     return hasattr(node, "is_named_branch")
+
+
+def _branch_named(branch: Mapping[str, Any], key: object) -> str:
+    """Return the branch's name if the key is that name, with or without its namespace; else ''."""
+    [name] = branch
+    return name if key in (name, name.rpartition(".")[2]) else ""
 
 
 def _folded(name: object) -> str:

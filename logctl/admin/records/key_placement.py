@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.record_settings import configured_partitioner
 from logctl.admin.listings.wording import counted
-from logctl.admin.records.decoding import is_text
-from logctl.admin.records.placement_rule import KeyLayout, KeySample, Placement, choose_placement, placement_doubt
+from logctl.admin.records.placement_rule import KeyLayout, Placement, choose_placement, placement_doubt
 from logctl.admin.records.placement_rule import PartitionerChoice as PartitionerChoice
 from logctl.client.admin.configs import topic_configs
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
@@ -21,13 +20,12 @@ from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageErro
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.wire.records import NewRecord, Record
+    from logctl.wire.records import Record
 
 NAMED_MAX: Final = 10
 """A message names at most so many keys or partitions."""
 _SAMPLED_PARTITIONS: Final = 8
 _SAMPLED_OFFSETS: Final = 25
-_COMPARED_OFFSETS: Final = 500
 _SAMPLE_S: Final = 2.0
 
 
@@ -62,19 +60,6 @@ def unreached_warning(topic: str, unreached: Mapping[bytes, Collection[int]], ke
     )
 
 
-def text_key_warning(topic: str, key: bytes, sample: KeySample) -> str:
-    """Return the warning for a key of text in a topic whose sampled keys are all binary; otherwise ''."""
-    present = {own for own, _ in sample}
-    if not present or not is_text(key, len(key)) or any(is_text(own, len(own)) for own in present):
-        return ""
-    sizes = {len(own) for own in present}
-    if sizes == {8} or sizes == {4}:
-        advice = f"for Java's numbers, give --key-format {'long' if sizes == {8} else 'int'}"
-    else:
-        advice = "give --encode-key for keys with a schema, or else --key-format"
-    return f"topic {topic} has binary keys, but the key {quoted_key(key)} is written as text; {advice}"
-
-
 def quoted_key(key: bytes) -> str:
     """Return the beginning of a key for a message."""
     return repr(key[:80].decode(errors="backslashreplace"))
@@ -88,43 +73,27 @@ def tombstones_need_search(cluster: Cluster, topic: str, deadline: Deadline) -> 
     return all("compact" in (config.value or "") for config in described.get(topic, ()))
 
 
-def replacement_warning(cluster: Cluster, topic: str, loaded: Collection[NewRecord]) -> str:
-    """Return the warning for a load of exported records into a compacted topic that has records. Return '' for other
-    topics, and if the settings or records cannot be read. `loaded`: a sample, with the exported timestamps."""
-    try:
-        described, _ = topic_configs(cluster, [topic], Deadline(_SAMPLE_S), ["cleanup.policy"])
-    except LogctlError:
-        return ""
-    if not any("compact" in (config.value or "") for config in described.get(topic, ())):
-        return ""
-    if not (present := newest_records(cluster, topic, Deadline(_SAMPLE_S), _COMPARED_OFFSETS)):
-        return ""
-    last = {record.key: record for _, record in present}
-    newer = sum(
-        key in last and 0 <= own.timestamp < last[key].timestamp and own.value != last[key].value
-        for key, own in {record.key: record for record in loaded}.items()
-    )
-    amount = f"; a sample shows a newer record in the topic for at least {counted(newer, 'key')}" if newer else ""
-    return (
-        f"topic {topic} is compacted and has records, so the loaded values replace the present values of their keys "
-        f"and bring deleted keys back{amount}"
-    )
-
-
 def partitions_with_keys(
     cluster: Cluster,
     held: Mapping[TopicPartition, Range],
     keys: Collection[bytes],
     deadline: Deadline,
     on_progress: Callable[[int, int], None] = lambda read, total: None,
+    spelling: Callable[[bytes], bytes] | None = None,
 ) -> dict[bytes, set[int]]:
     """Read the ranges, and return the partitions that have a value of each key; a key without any is left out.
 
     A value behind which a tombstone lies counts too, because that tombstone's transaction may be aborted.
-    `on_progress` gets the records read and the offsets in all, and may raise. Raises the errors of reading."""
-    options = ConsumeOptions(
-        timeout_s=deadline.timeout_s, keep=lambda record: record.key in keys and record.value is not None
-    )
+    `on_progress` gets the records read and the offsets in all, and may raise. With `spelling`, the stored keys count
+    that it maps to the same result as one of `keys`. Raises the errors of reading."""
+    spelt = {*map(spelling, keys)} if spelling else keys
+
+    def is_wanted(record: Record) -> bool:
+        if record.key is None or record.value is None:
+            return False
+        return (spelling(record.key) if spelling else record.key) in spelt
+
+    options = ConsumeOptions(timeout_s=deadline.timeout_s, keep=is_wanted)
     consumer = _consumer(cluster, held, options, deadline)
     total = sum(end - first for first, end in held.values())
 

@@ -8,8 +8,8 @@ from logctl.admin.records.text import BatchWriter, MaskedPayload
 from logctl.wire.records import Record
 
 MASKED_EXPORT: Final = (
-    'this export has masked records, which are marked as "masked": a load would write *** in place of their data; '
-    "`record copy` copies the stored data"
+    'this export has masked records, which are marked as "masked", and have *** in place of their data; `record '
+    "produce` refuses them"
 )
 
 
@@ -29,10 +29,11 @@ class HiddenWhole(MaskedPayload):
 def reversibly(write: BatchWriter) -> BatchWriter:
     """Return the writer that prints masked data with a schema as --decode does. The text that filters and the dashboard
     see has Avro's bytes as text or hexadecimal, from which --encode would make other bytes."""
-    return lambda topic, partition, records: write(topic, partition, list(map(_reversible, records)))
+    return lambda topic, partition, records: write(topic, partition, list(map(reversible, records)))
 
 
-def _reversible(record: Record) -> Record:
+def reversible(record: Record) -> Record:
+    """Return the record with its masked data as --decode prints it."""
     parts: dict[str, Any] = {
         part: MaskedPayload(data.reversible() or data)
         for part in ("key", "value")

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.contexts.record_settings import listed_words, record_settings
 from logctl.admin.contexts.service_kinds import AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.services import service_of
-from logctl.admin.records.compared_documents import under_masks
 from logctl.admin.records.decoding import UndecodedText, is_text
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
@@ -21,6 +20,7 @@ from logctl.admin.records.masked_record import HiddenWhole, MaskedRecord
 from logctl.admin.records.masks import MASK, has_field_rules, masked_fields, masked_paths
 from logctl.admin.records.record_view import REGISTRY_KIND, find_registry, record_view
 from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUnavailable, identified
+from logctl.admin.records.search.compared_documents import under_masks
 from logctl.admin.records.text import (
     DecodedJson,
     DecodedNumber,

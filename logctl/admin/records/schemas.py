@@ -129,6 +129,12 @@ class RecordSchemas:
         """The payload as a JSON document for display. Raises ValueError with the reason."""
         return self._with_codec(data, lambda codec, payload, _: codec.readable(payload))
 
+    def with_branches(self, data: bytes) -> Any:
+        """As `readable`, with the name of each union's branch; None for another format than Avro."""
+        return self._with_codec(
+            data, lambda codec, payload, _: getattr(codec, "with_branches", lambda _: None)(payload)
+        )
+
     def decode(self, data: bytes, *, avro_json: bool = False) -> DecodedJson:
         """The payload as JSON text from which equal data can be encoded. `avro_json`: Avro data in Avro's own JSON
         encoding. Raises ValueError with the reason."""
@@ -317,6 +323,8 @@ def decoded_json(avro_json: bool, codec: Codec, payload: bytes, schema_id: int |
     except RecursionError:
         raise ValueError("the record key or value is nested too deeply") from None
     decoded.document, decoded.is_avro_json, decoded.needs_schema = document, avro_codec is not None, True
+    if with_branches := getattr(codec, "with_branches", None):
+        decoded.with_branches = partial(with_branches, payload)
     return decoded
 
 

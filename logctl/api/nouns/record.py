@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal
 
-from logctl.api.commands import Commands
 from logctl.api.plans import Plan
+from logctl.api.records import RecordIo
 from logctl.api.results import Rows
 from logctl.api.values import OMITTED, Names, Numbers, Time
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from logctl.api import rows
 
 
-class RecordCommands(Commands):
+class RecordCommands(RecordIo):
     """The offsets of records, and their copy to another topic."""
 
     def offsets(
@@ -67,8 +67,8 @@ class RecordCommands(Commands):
         key_format: Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"] | None = None,
         value_format: Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"] | None = None,
         skip_unreadable: bool = False,
-        skip_copied: bool = False,
-        skip_superseded: bool = False,
+        skip_copied: bool | None = None,
+        skip_superseded: bool | None = None,
         rate: float | None = None,
         timestamps: Literal["keep", "now"] | None = None,
         partitioner: str | None = None,
@@ -110,9 +110,10 @@ class RecordCommands(Commands):
             key_format: The format in which the filters read keys.
             value_format: The format in which the filters read values.
             skip_unreadable: Leave out and count the records that the filters cannot examine, instead of stopping.
-            skip_copied: Leave out the records that earlier copies on this machine have brought to the same topic.
-            skip_superseded: With --to-origin, send only the correction, or else the newest dead letter, of each
-                original.
+            skip_copied: Leave out the records that earlier copies have sent the same way, as the cluster remembers.
+                Default: on.
+            skip_superseded: With --to-origin, send only the last dead letter of each original, such as its correction.
+                Default: on.
             rate: Records to copy per second. Default: unlimited.
             timestamps: Timestamps of the copies. Default: keep, but now with --origin-headers.
             partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: the hash that

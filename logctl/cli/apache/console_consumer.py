@@ -149,7 +149,7 @@ def limit_of(given: GivenOptions, name: str) -> int | None:
 
 def _consume(session: Session, given: GivenOptions, writer: Writer | None, counted: list[int]) -> None:
     """`writer` is None for the formatter of an internal topic, which decodes a record before the masks apply."""
-    from logctl.cli.record.output import masked
+    from logctl.admin.records.configured import masked
     from logctl.client.consuming.consumer import Consumer, Delivered
 
     topics = topics_to_read(session, given)

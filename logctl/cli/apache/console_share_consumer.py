@@ -67,9 +67,11 @@ def run(given: GivenOptions) -> int:
 
 
 def _consume(session: Session, given: GivenOptions, group: str, writer: Writer) -> int:
+    from logctl.admin.records.configured import masked
     from logctl.admin.records.text import CountedRecord
-    from logctl.cli.record.output import masked
+    from logctl.cli.record.output import check_stdout_open
     from logctl.cli.record.share_reading import ShareChoice, ShareReading
+    from logctl.cli.shell.confirm import check_allowed
     from logctl.client.consuming.consumer import ConsumeOptions
 
     at_most, idle_ms = (console_consumer.limit_of(given, name) for name in ("max-messages", "timeout-ms"))
@@ -90,6 +92,8 @@ def _consume(session: Session, given: GivenOptions, group: str, writer: Writer) 
     try:
         if topics:
             session.deadline.renew()
+            check_stdout_open(group)
+            check_allowed(session, "group.read", f"read topics as a member of share group {group}", group=group)
             reading.run(text_of)
         if not reading.interrupts.pending and reading.handled != at_most:
             console_consumer.print_timeout()

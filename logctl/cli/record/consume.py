@@ -22,17 +22,18 @@ from logctl.cli.record.options import (
     Partitions,
     Start,
     Stop,
+    allowing,
     as_bytes,
     topics_and_partitions,
     topics_of,
 )
 from logctl.cli.shell.command import streaming
-from logctl.common.durations import parse_duration_s
+from logctl.cli.shell.options import Allow
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.records.selection import RecordSelection
+    from logctl.admin.record_io.reads import ReadRequest
     from logctl.cli.record.output import Printed
     from logctl.client.consuming.consumer import ConsumeOptions
 
@@ -58,10 +59,6 @@ class Form(str, Enum):  # noqa: UP042
     DOUBLE = "double"
     MSGPACK = "msgpack"
     CBOR = "cbor"
-
-
-_OUTPUT_FORMATS: Final = frozenset(("string", "hex", "base64", "json"))
-"""The formats that decode nothing."""
 
 
 def _if_given(context: typer.Context, parameter: typer.CallbackParam, form: Form) -> str | None:
@@ -122,7 +119,9 @@ Fields = Annotated[
 IsolationLevel = Annotated[
     Isolation,
     typer.Option(
-        "--isolation", "--isolation-level", help="Isolation level; read_committed skips open and aborted transactions."
+        "--isolation",
+        "--isolation-level",
+        help="read_uncommitted also shows the records of open and aborted transactions.",
     ),
 ]
 FormatterProperty = Annotated[
@@ -142,7 +141,8 @@ ForGroup = Annotated[
         "--group",
         metavar="GROUP",
         help="Read as a member of this consumer group: start at its committed offsets, and commit the progress. "
-        "--from applies only where the group has no offset. To fill another topic, use `record copy`.",
+        "--from applies only where the group has no offset. Refused with filters, and while another program is a "
+        "member. To fill another topic, use `record copy`.",
     ),
 ]
 Include = Annotated[
@@ -274,15 +274,16 @@ def consume_command(
     fields: Fields = None,
     shape: Shape = None,
     formatter: FormatterProperty = None,
-    isolation: IsolationLevel = Isolation.UNCOMMITTED,
+    isolation: IsolationLevel = Isolation.COMMITTED,
     null_value: NullValue = None,
+    allow: Allow = None,
 ) -> int | None:
-    """Read records, by default up to the current end of the topic, and print their values.
+    """Print the values of committed records, by default up to the topic's end.
 
     Details:
     The order within a partition is kept. A record must match all filters. Masking rules (the property logctl.mask) hide
-    parts of the records. Exits with 4 if a record could not be decoded, or examined by a filter. Replaces
-    kafka-console-consumer and kafka-console-share-consumer.
+    parts of the records. Exits with 4 if a record could not be decoded or examined by a filter, or if an open
+    transaction holds committed records back. Replaces kafka-console-consumer and kafka-console-share-consumer.
 
     \b
     Examples (--group commits offsets, --share-group accepts records):
@@ -295,55 +296,68 @@ def consume_command(
 
 def _consume(session: Session, given: SimpleNamespace) -> int | None:
     """`given` has the parameters of the command."""
-    from logctl.cli.record.output import metadata_for_masks, read_records
-    from logctl.cli.record.topic_choice import chosen_topics
+    from logctl.admin.record_io.reads import prepare_read
+    from logctl.cli.record.output import read_records
     from logctl.cli.record.unused_options import warn_of_consume_options
+    from logctl.cli.shell.exits import Exit
 
     sources = {name: given.place.get_parameter_source(name) for name in vars(given)}
     typed = {name for name, source in sources.items() if source and source.name != "DEFAULT"}
-    span = _span(given, typed)
+    request, session = _request(given, typed), allowing(session, given.allow)
+    form, is_shared = given.form, given.share_group is not None
+    printed = _printed(form, _shape(given), given.formatter, request.printed_formats, given.null_value, is_shared)
+    read = prepare_read(session, request)
+    _note_times(session, given, read.options)
+    if read.decoding is not None and read.decoding.selection.reading.masked is not None:
+        from logctl.admin.records.masked_record import reversibly
+
+        printed = printed._replace(write=reversibly(printed.write))
+    is_export = form in (RecordForm.JSON, RecordForm.CSV) and given.shape is None and not given.formatter
+    printed = printed._replace(is_export=is_export)
+    warn_of_consume_options(given, typed, _shape(given))
+    partial_code = Exit.PARTIAL if read.topics.is_partial else None
+    if not is_shared:
+        return read_records(session, read, printed, given.count) or partial_code
+    from logctl.cli.record.share_reading import ShareChoice, consume_shared
+
+    choice = ShareChoice(given.share_group, given.release, given.reject, given.rejects_undecodable)
+    return consume_shared(session, choice, read, printed) or partial_code
+
+
+def _request(given: SimpleNamespace, typed: set[str]) -> ReadRequest:
+    """Return what the options select and decode. Raises UsageError."""
+    from logctl.admin.record_io.reads import ReadRequest, backwards_conflict
+
+    start, stop = _span(given, typed)
     named = topics_of(given.topics, given.named) if given.include is None or given.topics or given.named else []
     names, partitions = topics_and_partitions(named, given.partitions)
     if given.include is not None and partitions and not given.partitions:
         raise UsageError("TOPIC:PARTITION cannot be combined with --include", "use --partition for all the topics")
+    for flag, value in ("--timeout-ms", given.timeout_ms), ("--share-group", given.share_group):
+        if given.newest is not None and value is not None:
+            raise backwards_conflict(flag)
     implied = {"partitions": partitions, "start": given.since, "stop": given.until}
-    _check_newest(given)
     share.check_share_options(given.share_group, typed | {name for name, value in implied.items() if value})
-    _check_group(given.group, given.count, partitions)
-    form, is_shared = given.form, given.share_group is not None
-    flags = {part: flag.value for part, flag in (("key", given.key_form), ("value", given.value_form)) if flag}
-    reading = schema.SchemaReading.of(session, given.key_file, given.schema_file, given.proto_path, given.avro_json)
-    decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
-    topics = chosen_topics(session, names, given.include)
-    metadata = metadata_for_masks(session, topics.names)
-    selection = _selection(session, given, flags, decoded, reading)
-    printed = _printed(form, _shape(given), given.formatter, _without_auto(flags), given.null_value, is_shared)
-    idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
-    at_most = given.at_most if given.newest is None else given.newest
-    options = _options(session, span, partitions, at_most, given.isolation, given.follow, idle)
-    _note_times(session, given, options)
-    options = _with_offsets(options, given.offsets, given.group)
-    if selection is not None:
-        from logctl.admin.records.masked_record import reversibly
-        from logctl.cli.record.decoded import ReportedSelection
-        from logctl.client.positions import time_stop_remark
-
-        selection.reading.connect(session, topics.names)
-        decoding = ReportedSelection(selection, given.group, given.skips_unreadable)
-        remark = time_stop_remark(options.stop)
-        printed = printed._replace(decoding=decoding, span=_span_text(given, options), stop_remark=remark)
-        if selection.reading.masked is not None:
-            printed = printed._replace(write=reversibly(printed.write))
-    options = options._replace(wants_topic=topics.matches, metadata=metadata)
-    is_export = form in (RecordForm.JSON, RecordForm.CSV) and given.shape is None and not given.formatter
-    printed = printed._replace(is_newest=given.newest is not None, is_export=is_export)
-    warn_of_consume_options(given, typed, _shape(given))
-    if not is_shared:
-        return read_records(session, given.group, topics.names, options, printed, given.count) or topics.exit_code
-    from logctl.cli.record.share_reading import ShareChoice, consume_shared
-
-    choice = ShareChoice(given.share_group, given.release, given.reject, given.rejects_undecodable)
-    return consume_shared(session, choice, topics.names, options, printed) or topics.exit_code
+    if given.group is not None and given.count:
+        raise UsageError("--group cannot be combined with --count")
+    same = "include offsets at_most newest group follow key_regex grep search tombstones invert skips_unreadable"
+    return ReadRequest(
+        names,
+        partitions=partitions or (),
+        start=start,
+        stop=stop,
+        idle=given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms",
+        committed=given.isolation is Isolation.COMMITTED,
+        keys=tuple(given.key or ()),
+        headers=tuple(given.headers or ()),
+        formats={part: flag.value for part, flag in (("key", given.key_form), ("value", given.value_form)) if flag},
+        by_id=tuple(part for part, flag in (("key", given.decode_key), ("value", given.decode)) if flag),
+        schema_files={"key": given.key_file, "value": given.schema_file},
+        proto_path=tuple(given.proto_path or ()),
+        avro_json=given.avro_json,
+        is_raw=given.form is RecordForm.RAW,
+        **{name: getattr(given, name) for name in same.split()},
+    )
 
 
 def _span(given: SimpleNamespace, typed: set[str]) -> tuple[str, str | None]:
@@ -362,135 +376,6 @@ def _span(given: SimpleNamespace, typed: set[str]) -> tuple[str, str | None]:
     return since or ("beginning" if given.from_beginning else given.start), until or given.stop
 
 
-def _selection(
-    session: Session, given: SimpleNamespace, flags: dict[str, str], decoded: list[str], reading: schema.SchemaReading
-) -> RecordSelection | None:
-    """Return None if nothing is decoded, masked or filtered. Raises UsageError."""
-    from logctl.cli.record.output import has_settings
-
-    fields = tuple(given.key or ()), given.key_regex, given.grep, tuple(given.headers or ())
-    has_filters = fields != ((), None, None, ()) or given.search or given.tombstones or given.invert
-    if given.skips_unreadable and not (has_filters and given.group):
-        raise UsageError("--skip-unreadable needs --group and a record filter", "a read without a group never stops")
-    if not (has_filters or decoded or {*flags.values()} - _OUTPUT_FORMATS or has_settings(session)):
-        return None
-    from logctl.admin.records.filters import Filters
-    from logctl.admin.records.reading import DecodingChoice, RecordReading
-    from logctl.admin.records.selection import RecordSelection
-
-    forms = {"key": "string", "value": "string"} if given.form is RecordForm.RAW else _without_auto(flags)
-    by_id_only = [part for part, form in flags.items() if form == Form.AUTO]
-    choice = DecodingChoice(forms, decoded, reading.files, reading.proto_path, reading.avro_json, by_id_only=by_id_only)
-    filters = Filters(*fields, given.tombstones, given.invert)
-    selection = RecordSelection(
-        RecordReading(session.target, session.connection_settings, choice), filters, given.search
-    )
-    for sentence in filters.warnings():
-        session.front_end.warn(sentence)
-    return selection
-
-
-def _span_text(given: SimpleNamespace, options: ConsumeOptions) -> str:
-    """Return the range that is read, in words."""
-    from logctl.admin.listings.units import iso_time
-    from logctl.admin.listings.wording import counted, with_noun
-    from logctl.client.positions import Position, PositionKind
-
-    def words(position: Position) -> str:
-        if position.kind is PositionKind.TIME:
-            return iso_time(position.value)
-        if position.kind is PositionKind.BEFORE_END:
-            return f"{counted(position.value, 'record')} before each partition's end"
-        if position.kind is PositionKind.OFFSET:
-            return f"offset {position.value}"
-        return "the end" if position.kind is PositionKind.END else "the beginning"
-
-    if given.offsets:
-        return f"offsets {given.offsets}"
-    start = f"the offsets of group {given.group}" if given.group else words(options.start)
-    span = f"from {start} on" if options.stop is None else f"from {start} to {words(options.stop)}"
-    return f"{with_noun('partition', list(map(str, options.partitions)))}, {span}" if options.partitions else span
-
-
-def _decoded_parts(
-    form: RecordForm, flags: dict[str, str], wanted: dict[str, bool], reading: schema.SchemaReading
-) -> list[str]:
-    """Return the parts to decode. Raises UsageError for a format that shows stored bytes instead."""
-    wanted = {part: is_wanted or reading.files[part] is not None for part, is_wanted in wanted.items()}
-    decoded = [part for part, is_wanted in wanted.items() if is_wanted or flags.get(part) == Form.AUTO]
-    if reading.avro_json and not decoded:
-        raise UsageError("--avro-json needs a schema", "add --decode or --schema-file")
-    for part, is_wanted in wanted.items():
-        chosen = flags.get(part, "string")
-        allowed = ("string", "json") if reading.files[part] else ("string", "json", "auto")
-        if is_wanted and (chosen not in allowed or form is RecordForm.RAW):
-            other = "-o raw" if form is RecordForm.RAW else f"--{part}-format {chosen}"
-            by_id, by_file = ("--decode-key", "--key-schema-file") if part == "key" else ("--decode", "--schema-file")
-            raise UsageError(f"{by_file if reading.files[part] else by_id} cannot be combined with {other}")
-        if chosen not in _OUTPUT_FORMATS and form is RecordForm.RAW:
-            raise UsageError(f"--{part}-format {chosen} cannot be combined with -o raw")
-    return decoded
-
-
-def _without_auto(flags: dict[str, str]) -> dict[str, str]:
-    """Return the formats in which the parts are printed; `auto` only chooses the records to decode."""
-    return {part: "string" if form == Form.AUTO else form for part, form in flags.items()}
-
-
-def _check_newest(given: SimpleNamespace) -> None:
-    """Raise UsageError for an option beside --newest that reads forwards."""
-    forwards = {
-        "-n": given.at_most,
-        "--follow": given.follow or None,
-        "--idle": given.idle,
-        "--timeout-ms": given.timeout_ms,
-        "--group": given.group,
-        "--share-group": given.share_group,
-    }
-    for flag, value in forwards.items():
-        if given.newest is not None and value is not None:
-            hint = "--from -N starts with the last N records of each partition, and reads forwards"
-            raise UsageError(f"--newest reads backwards from the end, and cannot be combined with {flag}", hint)
-
-
-def _check_group(group: str | None, count: bool, partitions: list[int] | None) -> None:
-    if group is not None and (count or partitions):
-        raise UsageError(f"--group cannot be combined with {'--count' if count else '--partition'}")
-
-
-def _options(
-    session: Session,
-    span: tuple[str, str | None],
-    partitions: list[int] | None,
-    at_most: int | None,
-    isolation: Isolation,
-    follow: bool,
-    idle: str | None,
-) -> ConsumeOptions:
-    from logctl.client.consuming.consumer import ConsumeOptions
-    from logctl.client.positions import END, empty_range_warning, parse_position
-
-    if at_most is not None and at_most < 0:
-        raise UsageError(f"-n {at_most}: the number of records must be 0 or more")
-    start, stop = span
-    follow = follow or idle is not None
-    if follow and stop is not None:
-        raise UsageError("--follow cannot be combined with --to")
-    first, last = parse_position(start), END if stop is None else parse_position(stop)
-    if warning := empty_range_warning(first, last):
-        session.front_end.warn(warning)
-    return ConsumeOptions(
-        first,
-        None if follow else last,
-        tuple(dict.fromkeys(partitions)) if partitions else None,
-        at_most,
-        isolation is Isolation.COMMITTED,
-        session.timeout_s,
-        idle_s=None if idle is None else parse_duration_s(idle),
-        rewinds=True,
-    )
-
-
 def _note_times(session: Session, given: SimpleNamespace, options: ConsumeOptions) -> None:
     """Say how the times of the range were read: at a terminal, and always for a day that is given by its name."""
     from logctl.client.positions import PositionKind
@@ -500,19 +385,6 @@ def _note_times(session: Session, given: SimpleNamespace, options: ConsumeOption
     for option, text, position in ends:
         if position is not None and position.kind is PositionKind.TIME and (sys.stderr.isatty() or names_day(text)):
             session.front_end.note(f"{option}: {time_reading(position.value)}")
-
-
-def _with_offsets(options: ConsumeOptions, offsets: str | None, group: str | None) -> ConsumeOptions:
-    """Raises UsageError."""
-
-    from logctl.client.positions import BEGINNING, END, parse_spans
-
-    if offsets is None:
-        return options
-    if group is not None or (options.start, options.stop, options.partitions) != (BEGINNING, END, None):
-        raise UsageError("--offsets cannot be combined with --partition, --from, --to, --follow, --idle or --group")
-    spans = parse_spans(offsets)
-    return options._replace(partitions=tuple(spans), spans=spans)
 
 
 def _shape(given: SimpleNamespace) -> str | None:

@@ -11,13 +11,17 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.units import iso_time
 from logctl.admin.listings.wording import counted
-from logctl.admin.records.text import LineRun, Parsed
+from logctl.admin.record_io.decision import report
+from logctl.admin.record_io.loads import load_work, wanted_findings
+from logctl.admin.records.loading.checks import LoadChecks
+from logctl.admin.records.loading.key_routing import KeyOptions
+from logctl.admin.records.text import LineRun, Parsed, Records
+from logctl.admin.runner import check_dry_run
 from logctl.cli.record import input as intake
-from logctl.cli.record.source import InputStopped, Reading, Records, Source
+from logctl.cli.record.source import InputStopped, Reading, Source
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.common.errors import UsageError
-from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
 _SHOWN_RECORDS: Final = 10
@@ -25,21 +29,23 @@ _SHOWN_BYTES: Final = 500
 _TITLES: Final = ("LINE", "PARTITION", "TIMESTAMP", "KEY", "VALUE", "HEADERS")
 
 
-def check_files(source: Source) -> None:
-    """Read the regular files of the input to their ends. Raises the error of the first faulty line, and
-    KeyboardInterrupt."""
-    if files := tuple(filter(intake.is_regular, source.files)):
-        _check(source._replace(files=files), lambda records: None)
+def check_files(source: Source, see: Callable[[Records], None]) -> bool:
+    """Read what can be read twice to its end, and return whether that is the whole input. Raises the error of the
+    first faulty line, and KeyboardInterrupt."""
+    files = tuple(filter(intake.is_regular, source.files))
+    if files or source.only_line is not None:
+        _check(source._replace(files=files), see)
+    return files == source.files
 
 
-def show_dry_run(session: Session, topic: str, source: Source) -> int:
-    """Print the first records before their schemas and formats apply, and check all others. Raises as `check_files`."""
-    if session.cluster.refresh(session.deadline, (topic,)).topics[0].error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
-        output.warn(f"topic {topic} does not exist; a load creates it only if the cluster creates topics by itself")
+def show_dry_run(session: Session, source: Source, checks: LoadChecks, keys: KeyOptions, *, create: bool) -> int:
+    """Print the first records before their schemas and formats apply, and check all records. Raises as `check_files`,
+    and Declined if the load would be refused."""
+    topic = checks.target.topic
     if (encode := source.encode) is not None:
 
         def check_encoding(parsed: Parsed, line: int) -> Parsed:
-            encode(parsed, line)
+            checks.see([(encode(parsed, line), line)])
             return parsed
 
         source = source._replace(encode=check_encoding)
@@ -48,8 +54,10 @@ def show_dry_run(session: Session, topic: str, source: Source) -> int:
 
     def take(records: Records) -> None:
         nonlocal count
+        if encode is None:
+            checks.see(records)
         if count < _SHOWN_RECORDS:
-            rows.extend(_row(*one, source) for one in islice(_each(records), _SHOWN_RECORDS - count))
+            rows.extend(_row(*one, keys) for one in islice(_each(records), _SHOWN_RECORDS - count))
             if len(rows) == _SHOWN_RECORDS:
                 _show(rows)
         count += len(records.records.values if isinstance(records, LineRun) else records)
@@ -57,6 +65,9 @@ def show_dry_run(session: Session, topic: str, source: Source) -> int:
     _check(source, take)
     if 0 < count < _SHOWN_RECORDS:
         _show(rows)
+    work = load_work(topic, wanted_findings(checks, create=create, is_whole=True))
+    check_dry_run(session.renewed(), work.plan(session), ())
+    report(session, work.consequences)
     shown = f", of which the first {len(rows)} are shown" if count > len(rows) else ""
     output.note(f"dry run: the input has {counted(count, 'record')} for topic {topic}{shown}; nothing was written")
     return Exit.DONE
@@ -99,13 +110,13 @@ def _each(records: Records) -> Iterator[tuple[Parsed, int]]:
         yield Parsed(NewRecord(key, value, run.headers, run.timestamp)), line
 
 
-def _row(parsed: Parsed, line: int, source: Source) -> dict[str, Any]:
+def _row(parsed: Parsed, line: int, keys: KeyOptions) -> dict[str, Any]:
     key, value, headers, timestamp = parsed.record
-    carried = None if source.as_new else parsed.partition
+    carried = None if keys.as_new else parsed.partition
     cells = (
         line,
-        carried if source.partition is None else source.partition,
-        None if timestamp < 0 or source.as_new else iso_time(timestamp),
+        carried if keys.partition is None else keys.partition,
+        None if timestamp < 0 or keys.as_new else iso_time(timestamp),
         _shown(key),
         _shown(value),
         ",".join(f"{name}={_shown(data)}" for name, data in headers) or None,

@@ -12,7 +12,8 @@ from logctl.common.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from logctl.cli.record.csv_input import CsvFile
+    from logctl.admin.contexts.session import FrontEnd
+    from logctl.admin.records.loading.csv_input import CsvFile
 
 
 class Decimal(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
@@ -69,7 +70,7 @@ Encoding = Annotated[
     ),
 ]
 DryRun = Annotated[
-    bool, typer.Option("--dry-run", help="Check the whole input and show its first records, without writing any.")
+    bool, typer.Option("--dry-run", help="Check the whole input against the topic, and show its first records.")
 ]
 
 
@@ -89,13 +90,15 @@ class TableFlags(NamedTuple):
             if value not in (None, []):
                 raise UsageError(f"{name} needs --csv")
 
-    def reader(self, null: str | None, encoded: Sequence[str], as_new: bool) -> Callable[[str], CsvFile]:
+    def reader(
+        self, null: str | None, encoded: Sequence[str], as_new: bool, front_end: FrontEnd
+    ) -> Callable[[str], CsvFile]:
         """Return the function that gives the reader of a file by its name. Raises UsageError."""
         from functools import cache, partial
 
-        from logctl.admin.records.csv_header import HeaderOptions
-        from logctl.admin.records.csv_loading import CsvOptions
-        from logctl.cli.record.csv_input import CsvFile
+        from logctl.admin.records.loading.csv_header import HeaderOptions
+        from logctl.admin.records.loading.csv_input import CsvFile
+        from logctl.admin.records.loading.csv_loading import CsvOptions
 
         if self.header_row is not None and self.column_names is not None:
             raise UsageError("--column-names is for a table without a header row, and conflicts with --header-row")
@@ -107,7 +110,7 @@ class TableFlags(NamedTuple):
         header = HeaderOptions(self.header_row, names)
         decimal = {None: "", Decimal.POINT: ".", Decimal.COMMA: ","}[self.decimal]
         options = CsvOptions(self.key_column, tuple(self.json_columns or ()), null, encoded, as_new, header, decimal)
-        return cache(partial(CsvFile, options=options))
+        return cache(partial(CsvFile, options=options, front_end=front_end))
 
 
 def checked_encoding(name: str | None) -> str | None:

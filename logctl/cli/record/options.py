@@ -124,3 +124,12 @@ def refuse_file_as_topic(session: Session, topic: str) -> None:
     if all(found.name != topic for found in session.cluster.refresh(session.deadline, None).topics):
         hint = f"name the topic before the file: {Command(t'record produce TOPIC {topic}')}"
         raise UsageError(f"{topic} is a file, and the cluster has no such topic", hint)
+
+
+def allowing(session: Session, words: list[str] | None) -> Session:
+    """Return the session with the kinds of harm that --allow names. Raises UsageError."""
+    if not words:
+        return session
+    from logctl.admin.changes.consequence_classes import allowed_kinds
+
+    return session._replace(allowed=allowed_kinds(words))

@@ -4,97 +4,35 @@ from __future__ import annotations
 
 import signal
 import sys
-from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Callable
+from typing import Final, NamedTuple
 
-from logctl.admin.contexts.protection import masking_contexts, masks_need_metadata
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.listings.units import count_text, rate_count_text
 from logctl.admin.listings.wording import counted, with_noun
+from logctl.admin.record_io.reads import PreparedRead, RecordRead
 from logctl.admin.records.masked_record import MASKED_EXPORT, MaskedRecord
-from logctl.admin.records.text import BatchWriter, Forms
+from logctl.admin.records.text import BatchWriter
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
-from logctl.client.consuming.abort_watch import AbortWatch
-from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.client.consuming.newest import NewestConsumer
+from logctl.client.consuming.consumer import Delivered
 from logctl.client.consuming.span_reader import Notice
 from logctl.client.deadline import Deadline
+from logctl.client.positions import time_stop_remark
 from logctl.common.errors import LogctlError, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.records.masks import Masked
-    from logctl.cli.record.decoded import ReportedSelection
-    from logctl.client.routing import Metadata
 
 _SETTINGS_S: Final = 2.0
 
 
 class Printed(NamedTuple):
     """How records are written: `head` goes before the first one. `counted_as_json`: a count is a JSON object.
-    `decoding` reports the records that it could not decode. `span`: the range that is read, in words.
-    `is_newest`: the limit on the number of records selects the newest records. `is_export`: `record produce` can load
-    the output. `stop_remark`: what the range's end leaves out."""
+    `is_export`: `record produce` can load the output."""
 
     write: BatchWriter
     head: bytes = b""
     counted_as_json: bool = False
-    decoding: ReportedSelection | None = None
-    span: str = ""
-    is_newest: bool = False
     is_export: bool = False
-    stop_remark: str = ""
-
-
-def _has_properties(session: Session) -> bool:
-    return session.context is not None or bool(session.target.command_config or session.target.properties)
-
-
-def metadata_for_masks(session: Session, topics: Sequence[str]) -> Metadata | None:
-    """Return the topics' metadata if the masks depend on the cluster's id, so that one request serves masks and
-    consumer."""
-    if not masks_need_metadata(session.target, session.connection_settings):
-        return None
-    return session.cluster.refresh(session.deadline, dict.fromkeys(topics))
-
-
-def _has_cluster_masks(session: Session) -> bool:
-    return bool(masking_contexts(session.target, session.connection_settings))
-
-
-def has_settings(session: Session) -> bool:
-    """Whether the contexts or the flags set masks or formats. Raises as `masking_contexts`."""
-    if _has_cluster_masks(session):
-        return True
-    if not _has_properties(session):
-        return False
-    from logctl.admin.contexts.record_settings import listed_words
-
-    names = "logctl.mask", "logctl.format"
-    return any(listed_words(session.target, session.connection_settings, name) for name in names)
-
-
-def masked(session: Session) -> Masked | None:
-    """The masking rules of the contexts, the file of --command-config and the flags. Raises as `masking_contexts`."""
-    if not (_has_properties(session) or _has_cluster_masks(session)):
-        return None
-    from logctl.admin.contexts.record_settings import record_settings
-    from logctl.admin.records.record_view import record_view
-
-    settings = record_settings(session.target, session.connection_settings)
-    return record_view(*settings).connect(session).masked if settings.masks else None
-
-
-def topic_forms(session: Session) -> Callable[[str], Forms]:
-    """Return a function that gives a topic's formats by the property logctl.format, or raises UsageError."""
-    if not _has_properties(session):
-        return lambda topic: Forms()
-    from logctl.admin.contexts.record_settings import listed_words
-    from logctl.admin.records.topic_formats import FORMAT_PROPERTY, formats_of
-
-    rules = listed_words(session.target, session.connection_settings, FORMAT_PROPERTY)
-    return lambda topic: formats_of(topic, rules)
 
 
 def _looks_encoded(value: bytes | None) -> bool:
@@ -109,54 +47,26 @@ def _no_record(record: object) -> bool:
 class Search:
     """How many were read and kept so far; shown at a terminal while most records are filtered out."""
 
-    def __init__(self, consumer: Consumer, options: ConsumeOptions, printed: Printed, is_count: bool = False) -> None:
-        self._decoding = printed.decoding
-        self._span, self._stop_remark = printed.span, printed.stop_remark
-        self._at_most = options.at_most
-        self._limit_text = ", back to the oldest of these" if printed.is_newest else ", until -n was reached"
-        self._consumer = consumer
-        self._all = consumer.ahead
-        self._shown = is_count or options.keep is not None
+    def __init__(self, run: RecordRead, read: PreparedRead, printed: Printed, is_count: bool = False) -> None:
+        self._run, self._consumer, self._decoding = run, run.consumer, read.decoding
+        self._span, self._stop_remark = read.span, time_stop_remark(read.options.stop)
+        self._at_most = read.options.at_most
+        self._limit_text = ", back to the oldest of these" if read.is_newest else ", until -n was reached"
+        self._all = run.consumer.ahead
+        self._shown = is_count or read.options.keep is not None
         self._progress = output.Progress()
-        self.matched = 0
-        self._counts_all = is_count and options.keep is _no_record
-        self._is_export = printed.is_export and not is_count
-        self._has_warned_of_aborted = False
         self._may_advise_decoding = not is_count and sys.stdout.isatty()
-        self._awaits_masked = self._is_export and printed.decoding is not None
-        self._aborts = None
-        if not options.committed:
-            self._aborts = AbortWatch(self.warn_of_aborted) if options.stop is None else AbortWatch()
-            consumer.on_walked = self._aborts.walked
+        self._awaits_masked = printed.is_export and not is_count and read.decoding is not None
 
-    def settle_transactions(self) -> None:
-        """Find the outcome of the transactions whose markers lie behind the end of the read."""
-        if self._aborts:
-            self._aborts.settle(self._consumer.cluster)
+    @property
+    def matched(self) -> int:
+        return self._run.matched
 
-    def warn_of_aborted(self) -> None:
-        """Warn once if a record that was printed or counted is aborted, or may be."""
-        aborts = self._aborts
-        if self._has_warned_of_aborted or not (aborts and (aborts.has_aborted or aborts.has_undecided)):
-            return
-        self._has_warned_of_aborted = True
-        self.clear()
-        which = "aborted transactions" if aborts.has_aborted else "transactions that are not known to be committed"
-        load = ", and a load of this export would write them as committed records" * self._is_export
-        output.warn(f"records of {which} were read too{load}; --isolation read_committed leaves them out")
-
-    def printable(self, event: Delivered) -> Delivered:
-        """Return the event without the records behind one at which a group stops."""
-        is_last = self.matched + len(event.records) == self._at_most
-        return self._decoding.printable(event, is_last) if self._decoding else event
-
-    def saw(self, event: Delivered) -> None:
-        self.matched += len(event.records)
-        if self._aborts and (event.records or self._counts_all):
-            self._aborts.shown((event.topic, event.partition), self._consumer.batch)
-        for warning in self._decoding.warnings(event) if self._decoding else ():
+    def saw(self, event: Delivered | Notice) -> None:
+        if isinstance(event, Notice):
             self.clear()
-            output.warn(warning)
+            output.warn(event.sentence)
+            return
         if self._may_advise_decoding and event.records:
             self._may_advise_decoding = False
             if _looks_encoded(event.records[0].value):
@@ -166,8 +76,6 @@ class Search:
             self._awaits_masked = False
             self.clear()
             output.warn(MASKED_EXPORT)
-        if self._decoding:
-            self._decoding.count_left_out(event, self._consumer)
         if self._shown and self._progress.due():
             self._progress.show_line(self._sentence())
 
@@ -189,6 +97,7 @@ class Search:
         output.flush()
         found = f"{self.matched:,} match{'es' * (self.matched > 1)}" if self.matched else "no match"
         end = ", until the interruption" * is_interrupted or self._limit_text * (self.matched == self._at_most)
+        end += "" if self._run.is_complete else ", up to an open transaction"
         remarks = [*selection.result_notes(self.matched > 0), self._stop_remark]
         if self.matched and not (selection.is_by_key or selection.filters.tombstones or is_interrupted):
             remarks.append(self._compaction_remark())
@@ -228,25 +137,14 @@ class Search:
         return f"{count_text(scanned)}{of_all} records read, {matched}{rate}"
 
 
-def read_records(
-    session: Session,
-    group: str | None,
-    topics: Sequence[str],
-    options: ConsumeOptions,
-    printed: Printed,
-    only_count: bool,
-) -> int | None:
+def read_records(session: Session, read: PreparedRead, printed: Printed, only_count: bool) -> int | None:
     """Print or count the records, and return the exit code."""
-    if printed.decoding is not None:
-        options = printed.decoding.applied_to(options, topics)
-    if group is not None:
-        code = consume_for(session, group, topics, options, printed)
-    else:
-        code = consume(session, topics, options, printed, only_count=only_count)
-    if printed.decoding is not None and not code:
-        output.flush()
-        printed.decoding.finish()
-    return code
+    if read.group is not None:
+        return _print_for_group(session, read, read.group, printed)
+    if only_count:
+        return _count(session, read, printed)
+    _print(session, read, printed)
+    return None
 
 
 def check_stdout_open(group: str) -> None:
@@ -258,106 +156,122 @@ def check_stdout_open(group: str) -> None:
         )
 
 
-def consume_for(
-    session: Session, group: str, topics: Sequence[str], options: ConsumeOptions, printed: Printed
-) -> int | None:
-    """Write what a group has not read yet, as a member of it, and commit what was written; answers the exit code."""
-    from logctl.admin.groups.reader import GroupReader
-    from logctl.cli.shell.confirm import check_allowed
+def _print(session: Session, read: PreparedRead, printed: Printed) -> None:
+    run, options, is_terminal = RecordRead(session, read), read.options, sys.stdout.isatty()
+    run.open()
+    _print_events(run, read, printed, lambda data: _write(data, is_terminal, options.stop is None))
+    is_short = options.at_most is not None and run.matched < options.at_most
+    if is_short and options.stop is not None and not read.is_newest and run.is_complete:
+        output.note(
+            f"read {counted(run.matched, 'record')} of {options.at_most:,} requested: add --follow to wait for more"
+        )
+    output.flush()
+    run.finish()
+
+
+def _print_for_group(session: Session, read: PreparedRead, group: str, printed: Printed) -> int | None:
+    """Print what a group has not read yet, as a member of it, and commit what has arrived in the output."""
+    from logctl.admin.record_io.group_reads import permit_group_read
+    from logctl.cli.shell.confirm import permit
 
     check_stdout_open(group)
-    check_allowed(session, "group.read", f"read topics as a member of group {group}", group=group)
-    consumer = Consumer(session.cluster, topics, options)
-    consumer.waits_for_partitions = options.stop is None
-    reader = GroupReader(session.cluster, group, consumer, session.timeout_s, output.flush)
-    reader.open(session.deadline)
-    search = Search(consumer, options, printed)
-    code = Exit.DONE
+    session = permit_group_read(session, group, permit, has_filters=read.options.keep is not None).renewed()
+    written = _GroupOutput(at_once=read.options.stop is None)
+    run = RecordRead(session, read, written.confirm)
+    run.open()
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)  # ends as Ctrl-C does: with a commit
     try:
-        print_records(consumer, printed, search, at_once=options.stop is None)
+        _print_events(run, read, printed, written.write)
     except KeyboardInterrupt:
-        code = Exit.INTERRUPTED
+        return Exit.INTERRUPTED
     finally:
-        reader.close()
+        run.close()
+        written.confirm()
         signal.signal(signal.SIGTERM, before)
-        for sentence in printed.decoding.passed_warnings() if printed.decoding else ():
-            output.warn(sentence)
-    return code
+    run.finish()
+    return None
 
 
-def consume(
-    session: Session, topics: Sequence[str], options: ConsumeOptions, printed: Printed, *, only_count: bool
-) -> int | None:
-    """Write the records of topics as they come; answers the exit code."""
-    counts_all = only_count and options.at_most is None and options.keep is None and options.prepare_in is None
+class _GroupOutput:
+    """The output of a group's read. The reader of a pipe takes all that the pipe holds, also if it needs only the first
+    line. The last byte is therefore held back until the pipe is empty: a reader that takes it has asked for more."""
+
+    def __init__(self, *, at_once: bool) -> None:
+        from logctl.cli.record.confirmed_output import ConfirmedOutput
+
+        self._confirmed, self._at_once, self._last = ConfirmedOutput(), at_once, b""
+        self._is_terminal = sys.stdout.isatty()
+
+    def write(self, data: bytes) -> None:
+        if self._is_terminal:
+            _write(data, True, True)
+        elif data:
+            _write(self._last + data[:-1], False, False)
+            self._last = data[-1:]
+            if self._at_once:
+                self.confirm()
+
+    def confirm(self) -> None:
+        """Wait until the reader has taken all records. Raises ReaderGone and OutputLost."""
+        output.flush()
+        if self._last:
+            self._confirmed.destination.note_write()
+            self._confirmed.add(b"")
+            self._confirmed.add(self._last)
+            self._last = b""
+        while self._confirmed.is_busy:
+            self._confirmed.advance()
+
+
+def _count(session: Session, read: PreparedRead, printed: Printed) -> int | None:
+    options = read.options
+    counts_all = options.at_most is None and options.keep is None and options.prepare_in is None
     if counts_all:
-        from logctl.admin.records.fast_search import no_records
+        from logctl.admin.records.search.fast_search import no_records
 
-        options = options._replace(keep=_no_record, prefilter_in=lambda topic: no_records())
-    consumer = (NewestConsumer if printed.is_newest else Consumer)(session.cluster, topics, options)
-    consumer.open(session.deadline)
-    search = Search(consumer, options, printed, only_count)
-    if not only_count:
-        print_records(consumer, printed, search, at_once=options.stop is None)
-        is_short = options.at_most is not None and search.matched < options.at_most
-        if is_short and options.stop is not None and not printed.is_newest:
-            output.note(
-                f"read {counted(search.matched, 'record')} of {options.at_most:,} requested: "
-                "add --follow to wait for more"
-            )
-        return None
-    code = Exit.DONE
+        read = read._replace(options=options._replace(keep=_no_record, prefilter_in=lambda topic: no_records()))
+    run, code = RecordRead(session, read), Exit.DONE
+    run.open()
+    search = Search(run, read, printed, is_count=True)
     try:
-        for event in consumer.read():
-            _note(event, search) if isinstance(event, Notice) else search.saw(search.printable(event))
-        search.settle_transactions()
+        for event in run.events():
+            search.saw(event)
     except KeyboardInterrupt:
         code = Exit.INTERRUPTED
     search.clear()
-    if counts_all:
-        search.matched = consumer.scanned
+    count, scanned = run.consumer.scanned if counts_all else run.matched, run.consumer.scanned
     if printed.counted_as_json:
-        output.write(output.as_json({"count": search.matched, "scanned": consumer.scanned}))
+        output.write(output.as_json({"count": count, "scanned": scanned, "complete": run.is_complete and not code}))
     else:
-        output.write(f"{search.matched}\n")
-    search.warn_of_aborted()
+        output.write(f"{count}\n")
     search.note_result(code == Exit.INTERRUPTED)
+    if not code:
+        output.flush()
+        run.finish()
     return code
 
 
-def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_once: bool) -> None:
-    """Write records as they come: exact bytes to a file or pipe, control characters spelt out at a terminal."""
-    terminal = sys.stdout.isatty()
-    _write(printed.head, terminal, at_once)
+def _print_events(run: RecordRead, read: PreparedRead, printed: Printed, write: Callable[[bytes], None]) -> None:
+    """Write records as they come."""
+    search = Search(run, read, printed)
+    write(printed.head)
     try:
-        for event in consumer.read():
-            if isinstance(event, Notice):
-                _note(event, search)
-                continue
-            printable = search.printable(event)
-            data = printed.write(event.topic, event.partition, printable.records)
-            if data:
+        for event in run.events():
+            if isinstance(event, Delivered) and (data := printed.write(*event)):
                 search.clear()
-                _write(data, terminal, at_once)
-            search.saw(printable)
-        search.settle_transactions()
+                write(data)
+            search.saw(event)
     except KeyboardInterrupt:
         search.note_result(is_interrupted=True)
         raise
     finally:
         search.clear()
-        search.warn_of_aborted()
     search.note_result()
     search.warn_if_unmasked()
 
 
-def _note(event: Notice, search: Search) -> None:
-    search.clear()
-    output.warn(event.sentence)
-
-
 def _write(data: bytes, terminal: bool, at_once: bool) -> None:
+    """Write exact bytes to a file or pipe, and control characters spelt out at a terminal."""
     if not data:
         return
     if terminal:

@@ -6,7 +6,7 @@ What the command works with is imported when it runs: its help and its usage err
 from __future__ import annotations
 
 from enum import Enum
-from functools import cache, partial
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
@@ -20,12 +20,14 @@ from logctl.cli.record.options import (
     CompressionChoice,
     Idempotent,
     NullValue,
+    allowing,
     as_bytes,
     one_topic,
     refuse_file_as_topic,
     topics_and_partitions,
 )
 from logctl.cli.shell.command import streaming
+from logctl.cli.shell.options import Allow
 from logctl.common.errors import UsageError
 from logctl.common.unused_options import warn_of_unused
 
@@ -34,10 +36,11 @@ if TYPE_CHECKING:
 
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.key_placement import PartitionerChoice
+    from logctl.admin.records.loading.encoders import Encoding, SchemaFlags
+    from logctl.admin.records.loading.key_routing import KeyOptions
     from logctl.admin.records.text import LineFormat, Parsed
     from logctl.cli.record.source import Source
     from logctl.client.producing.producer import ProduceOptions
-    from logctl.wire.records import NewRecord
 
 KeySeparator = Annotated[
     str | None,
@@ -83,6 +86,7 @@ Files = Annotated[
         "characters, use --json or --raw.",
     ),
 ]
+Create = Annotated[bool, typer.Option("--create", help="Create a missing topic, with the brokers' defaults.")]
 Value = Annotated[str | None, typer.Option("--value", metavar="TEXT", help="Write one record, and read no input.")]
 Headers = Annotated[
     list[str] | None,
@@ -147,6 +151,7 @@ def produce_command(
     files: Files = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
     value: Value = None,
+    create: Create = False,
     key_separator: KeySeparator = None,
     key: Annotated[str | None, typer.Option("-k", "--key", help="Give every record this key.")] = None,
     headers: Headers = None,
@@ -190,11 +195,13 @@ def produce_command(
     proto_path: schema.ProtoPath = None,
     avro_json: schema.AvroJson = False,
     id_place: schema.SchemaIdIn = None,
+    allow: Allow = None,
 ) -> int:
     """Write records: each line of the input is a value.
 
-    A file is checked whole before its first record is sent. By default all in-sync replicas acknowledge each record,
-    and none is duplicated. Replaces kafka-console-producer.
+    A file is checked whole before its first record is sent, and of a pipe the first records. A load that would harm the
+    topic or its readers exits with 5. By default all in-sync replicas acknowledge each record, and none is duplicated.
+    Replaces kafka-console-producer.
 
     \b
     Examples:
@@ -203,32 +210,36 @@ def produce_command(
       logctl record produce orders orders.csv --csv --key-column id --dry-run
       echo '{"id": 7}' | logctl record produce orders --encode
     """
-    of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message, key_file)
-    schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
-    plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
+    from logctl.admin.records.loading.encoders import Encoding, SchemaFlags, StyleFlags
+    from logctl.admin.records.loading.key_routing import KeyOptions
+
+    of_keys = SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message, key_file)
+    schemas = of_keys, SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
+    plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones)
     topic, partition, inputs = _destination_and_files(topic, named, partition, files or [])
+    session = allowing(session, allow)
     if not inputs and value is None:
         refuse_file_as_topic(session, topic)
     table = reads.TableFlags(key_column, json_columns, header_row, column_names, decimal)
     shape = _Shape(json_lines, as_new, raw_input, reader, value, csv, table, reads.checked_encoding(text_encoding))
-    if not raw_input:
-        applies = key_form is None and _has_keys(plain, shape), value_form is None
-        schemas = _with_usual_schemas(session, topic, schemas, applies)
-    style = schema.StyleFlags(avro_json, id_place, proto_path)
-    encoding = _Encoding(schemas, style, json_lines or csv, key_form, value_form)
-    source = _source(inputs, partition, plain, shape, schemas)
+    style = StyleFlags(avro_json, id_place and id_place.value, tuple(proto_path or ()))
+    formats = key_form and key_form.value, value_form and value_form.value
+    encoding = Encoding(schemas, style, formats, json_lines or csv, raw_input)
+    encoding = encoding.with_usual_schemas(session, topic, has_keys=_has_keys(plain, shape))
+    source = _source(session, inputs, plain, shape, encoding.schemas)
     if json_lines or reader:
         warn_of_unused(session.front_end.warn, "with --json or --property", {"--null-value": null_value})
     elif not _has_keys(plain, shape):
         warn_of_unused(session.front_end.warn, "on records without keys", {"--key-format": key_form})
     elif key_separator is not None:
         warn_of_unused(session.front_end.warn, "with --key-separator: each line has its own key", {"--key": key})
-    source = source._replace(choice=_partitioner(session, partitioner, partition))
-    source = source._replace(id_warning=None if schemas[1].is_given else _id_warning(session, topic))
+    choice = _partitioner(session, partitioner, partition)
     options = _options(session, acks, compression, idempotent)
-    transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
-    source = _with_id_check(session, topic, _with_encoders(session, topic, source, encoding), encoding)
-    return _write(session, topic, options, source, *transaction, dry_run)
+    timeout_ms = _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
+    encoder, key_format = encoding.encoder(session, topic)
+    keys = KeyOptions(partition, choice, True if tombstones and find_keys is None else find_keys, as_new, key_format)
+    writing = _Writing(options, keys, create, dry_run, transactional_id, timeout_ms)
+    return _write(session, topic, source._replace(encode=encoder), encoding, writing)
 
 
 def _destination_and_files(
@@ -252,96 +263,13 @@ def _partitioner(session: Session, name: str | None, partition: int | None) -> P
     return partitioner_choice(session, name)
 
 
-def _id_warning(session: Session, topic: str) -> Callable[[], str] | None:
-    from logctl.admin.records.schema_evidence import missing_id_warning
-
-    return partial(missing_id_warning, session, topic)
-
-
-class _Encoding(NamedTuple):
-    schemas: Sequence[schema.SchemaFlags]
-    style: schema.StyleFlags
-    is_json: bool
-    key_form: InputForm | None
-    value_form: InputForm | None
-
-
-def _with_usual_schemas(
-    session: Session, topic: str, schemas: tuple[schema.SchemaFlags, schema.SchemaFlags], applies: tuple[bool, bool]
-) -> tuple[schema.SchemaFlags, schema.SchemaFlags]:
-    """Add the schemas that logctl.format names, to the parts that have no flags and to which it `applies`."""
-    from logctl.cli.record.output import topic_forms
-
-    def with_usual(flags: schema.SchemaFlags, form: str, is_applied: bool) -> schema.SchemaFlags:
-        if flags.is_given or not is_applied or not form.startswith("schema"):
-            return flags
-        from logctl.admin.records.topic_formats import schema_file_of
-
-        return flags._replace(encode=True, file=schema_file_of(form))
-
-    keys, values = map(with_usual, schemas, topic_forms(session)(topic), applies, strict=False)
-    return keys, values
-
-
-def _with_encoders(session: Session, topic: str, source: Source, encoding: _Encoding) -> Source:
-    """Return the source with the encoding of its schemas and formats. Raises UsageError."""
-    from logctl.admin.records.numbers import NUMBER_FORMATS
-    from logctl.cli.record.output import topic_forms
-
-    schemas, style_flags, is_json, *flags = encoding
-    forms = {}
-    for part, flag, usual in zip(schemas, flags, topic_forms(session)(topic), strict=True):
-        form = flag.value if flag else "string" if part.is_given or source.whole else usual
-        if form != "string" and not form.startswith("schema"):
-            if part.is_given:
-                raise UsageError(f"--{part.part}-format {form} cannot be combined with a schema for {part.part}s")
-            forms[part.part] = form
-    has_schemas = is_json or any(part.is_given for part in schemas)
-    by_schema = None
-    if has_schemas or any(style_flags):
-        by_schema = schema.record_encoder(session, topic, schemas, style_flags.style(session, schemas, is_json))
-    if not forms:
-        return source._replace(encode=by_schema)
-
-    def encode(parsed: Parsed, line: int) -> Parsed:
-        parsed = parsed._replace(record=_with_formats(parsed.record, forms, line))
-        return parsed if by_schema is None else by_schema(parsed, line)
-
-    key_format = forms.get("key", "string")
-    return source._replace(encode=encode, key_format=key_format if key_format in NUMBER_FORMATS else "string")
-
-
-def _with_id_check(session: Session, topic: str, source: Source, encoding: _Encoding) -> Source:
-    """Return the source with a check of the schema ids, masks and topics that JSON or CSV records bring with them."""
-    if not encoding.is_json or (encode := source.encode) is None:
-        return source
-    from logctl.cli.record.load_checks import LoadChecks
-
-    checks = LoadChecks(session, topic, [flags.part for flags in encoding.schemas if not flags.is_given])
-    return source._replace(encode=partial(checks.encoded, encode))
-
-
-def _with_formats(record: NewRecord, forms: dict[str, str], line: int) -> NewRecord:
-    """Raises UsageError that names the line."""
-    from logctl.admin.records.document_formats import DOCUMENT_FORMATS, document_bytes
-    from logctl.admin.records.numbers import number_bytes
-    from logctl.admin.records.text import DecodedJson, ExactBytes
-
-    parts: dict[str, Any] = {}
-    for part, form in forms.items():
-        data = getattr(record, part)
-        if data is not None and not isinstance(data, ExactBytes | DecodedJson):
-            if form.startswith("python:"):
-                hint = f"give --{part}-format string to write the input unchanged, or name another format"
-                raise UsageError(f"logctl.format gives the {part}s a function, which can only decode", hint)
-            is_document = form in DOCUMENT_FORMATS
-            try:
-                text = data.decode(errors="replace")
-                parts[part] = document_bytes(data, form) if is_document else number_bytes(text, form)
-            except ValueError as error:
-                fault = f"cannot be written as {form}" if is_document else f"is not a valid {form}"
-                raise UsageError(f"the {part} {fault}: {error}", where=f"line {line}") from None
-    return record._replace(**parts)
+class _Writing(NamedTuple):
+    options: ProduceOptions
+    keys: KeyOptions
+    create: bool
+    dry_run: bool
+    transactional_id: str | None
+    timeout_ms: int | None
 
 
 class _PlainOptions(NamedTuple):
@@ -351,7 +279,6 @@ class _PlainOptions(NamedTuple):
     timestamp: str | None
     null_value: str | None
     tombstones: bool
-    find_keys: bool | None
 
 
 class _Shape(NamedTuple):
@@ -372,16 +299,11 @@ def _has_keys(plain: _PlainOptions, shape: _Shape) -> bool:
 
 
 def _source(
-    files: tuple[str, ...],
-    partition: int | None,
-    plain: _PlainOptions,
-    shape: _Shape,
-    schemas: Sequence[schema.SchemaFlags],
+    session: Session, files: tuple[str, ...], plain: _PlainOptions, shape: _Shape, schemas: Sequence[SchemaFlags]
 ) -> Source:
     """Raises UsageError for options that conflict, and for a file that cannot be read."""
     from logctl.cli.record.input import check
     from logctl.cli.record.source import Source
-    from logctl.cli.shell.output import warn
 
     given: dict[str, Any] = {
         "--key-separator": plain.separator, "--key": plain.key, "--header": plain.headers or None,
@@ -396,16 +318,14 @@ def _source(
     if "key" in encoded and not _has_keys(plain, shape):
         hint = "set a record key with --key, or read keys from the input with --key-separator, --json or --tombstones"
         raise UsageError("a schema for keys was requested, but the input records have no keys", hint)
-    lines = _line_format(*plain[:-1])
+    lines = _line_format(*plain)
     if shape.encoding is not None and (shape.raw or shape.value is not None):
         raise UsageError(f"--encoding applies to lines and tables, but not to {'--raw' if shape.raw else '--value'}")
-    source = Source(files or ("-",), _parser(shape, encoded), partition, shape.raw, lines, cache(warn), shape.encoding)
-    source = source._replace(finds_keys=True if plain.tombstones and plain.find_keys is None else plain.find_keys)
+    source = Source(files or ("-",), _parser(shape, encoded), shape.raw, lines, shape.encoding)
     if shape.csv:
-        source = source._replace(csv=shape.table.reader(plain.null_value, encoded, shape.as_new))
+        source = source._replace(csv=shape.table.reader(plain.null_value, encoded, shape.as_new, session.front_end))
     else:
         shape.table.refuse_without_csv()
-    source = source._replace(as_new=shape.as_new)
     if shape.value is not None and files:
         raise UsageError(f"--value cannot be combined with the input file {files[0]}", "quote a value with spaces")
     check(source.files)
@@ -418,31 +338,28 @@ def _options(session: Session, acks: Acks, compression: Compression, idempotent:
     return ProduceOptions(acks.number, compression.value, session.timeout_s, idempotent, input_unit="input line")
 
 
-def _write(
-    session: Session,
-    topic: str,
-    options: ProduceOptions,
-    source: Source,
-    name: str | None,
-    timeout_ms: int | None,
-    dry_run: bool,
-) -> int:
-    """Check the input, and write it unless this is a dry run. `name`: the transactional id."""
+def _write(session: Session, topic: str, source: Source, encoding: Encoding, writing: _Writing) -> int:
+    """Check the input, and write it unless this is a dry run."""
+    from logctl.admin.record_io.loads import PermittedLoad, load_checks, permit_load
     from logctl.cli.record.input_check import check_files, show_dry_run
-    from logctl.cli.record.producing import explaining_closed_topic, produce
-    from logctl.cli.shell.confirm import check_allowed
+    from logctl.cli.record.producing import Feed, explaining_closed_topic, produce
+    from logctl.cli.shell.confirm import permit
 
-    if dry_run:
-        return show_dry_run(session, topic, source)
-    check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
-    check_files(source)
-    session = session.renewed()
+    checks = load_checks(session, topic, encoding, as_new=writing.keys.as_new)
+    source = source._replace(on_first_line=checks.see_first_line)
+    if writing.dry_run:
+        return show_dry_run(session, source, checks, writing.keys, create=writing.create)
+    is_whole = check_files(source, checks.see)
+    session = permit_load(session, checks, permit, create=writing.create, is_whole=is_whole)
+    feed = Feed(source, PermittedLoad(session, checks, is_whole, partial(permit, may_ask=False)), writing.keys)
     with explaining_closed_topic(session.cluster, topic):
-        if name is None:
-            return produce(session, topic, options, source)
+        if writing.transactional_id is None:
+            return produce(session, topic, writing.options, feed)
         from logctl.cli.record.transactional import produce_in_transaction
 
-        return produce_in_transaction(session, topic, options, source, name, timeout_ms)
+        return produce_in_transaction(
+            session, topic, writing.options, feed, writing.transactional_id, writing.timeout_ms
+        )
 
 
 def _transaction_timeout_ms(name: str | None, timeout: str | None, acks: Acks, idempotent: bool) -> int | None:
@@ -514,7 +431,7 @@ def _line_format(
 
 def _parser(shape: _Shape, encoded: Sequence[str]) -> Callable[[bytes, int], Parsed | None] | None:
     """None for plain lines."""
-    from logctl.admin.records.text import parse_json
+    from logctl.admin.records.loading.json_lines import parse_json
 
     if shape.json_lines:
         return partial(parse_json, encoded=encoded)

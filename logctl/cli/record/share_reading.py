@@ -18,13 +18,15 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.dead_letters import TOPIC_SETTING, dead_letter_topics
 from logctl.admin.listings.wording import counted
+from logctl.admin.record_io.group_reads import permit_group_read
+from logctl.admin.record_io.reads import PreparedRead
 from logctl.admin.records.masked_record import MASKED_EXPORT, MaskedRecord
 from logctl.admin.records.text import CountedRecord, Undecodable
 from logctl.cli.record.confirmed_output import ConfirmedOutput
 from logctl.cli.record.input import Interrupts
 from logctl.cli.record.output import Printed, check_stdout_open
 from logctl.cli.shell import output
-from logctl.cli.shell.confirm import check_allowed
+from logctl.cli.shell.confirm import permit
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.streams import OutputLost, ReaderGone
 from logctl.client.admin.configs import Entity, describe_settings
@@ -127,10 +129,6 @@ class ShareReading:
     def run(self, text_of: RecordText, head: bytes = b"") -> None:
         """Read until the options or a signal end the run. Raises the errors of the consumer and of the output."""
         session, consumer = self._session, self._consumer
-        check_stdout_open(consumer.group)
-        check_allowed(
-            session, "group.read", f"read topics as a member of share group {consumer.group}", group=consumer.group
-        )
         self._partitions = consumer.check(session.deadline)
         notes = self._start_notes()
         if kind := self._output.destination.unconfirmed_kind:
@@ -379,15 +377,13 @@ def _records_text(failed: FailedAcknowledgement) -> str:
     return f"{partition_text(failed.partition)}, {offsets}"
 
 
-def consume_shared(
-    session: Session, choice: ShareChoice, topics: Sequence[str], options: ConsumeOptions, printed: Printed
-) -> int | None:
+def consume_shared(session: Session, choice: ShareChoice, read: PreparedRead, printed: Printed) -> int | None:
     """Run `record consume --share-group`, and return the exit code."""
-    decoding = printed.decoding
+    topics, options, decoding = read.topics.names, read.options, read.decoding
     if choice.rejects_undecodable and not (decoding and any(map(decoding.selection.reading.decodes, topics))):
         raise UsageError("--reject-undecodable has nothing to decode", "add --decode, --schema-file or --value-format")
-    reading = ShareReading(session, choice, topics, options)
-
+    check_stdout_open(choice.group)
+    reading = ShareReading(permit_group_read(session, choice.group, permit).renewed(), choice, topics, options)
     awaits_masked = printed.is_export
 
     def text_of(locked: LockedRecord) -> bytes | None:

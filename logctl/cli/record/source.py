@@ -2,32 +2,21 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext, suppress
 from functools import cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.records.key_placement import PartitionerChoice
-from logctl.admin.records.text import LineFormat, LineRun, Parsed, SchemaMisfit
+from logctl.admin.records.text import LineFormat, LineRun, Parsed, Records, SchemaMisfit
 from logctl.cli.record import input as intake
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.lines import recoded, without_mark
 from logctl.common.files.text import source_name
 
 if TYPE_CHECKING:
-    from logctl.cli.record.csv_input import CsvFile
+    from logctl.admin.records.loading.csv_input import CsvFile
     from logctl.wire.records import RecordRun
 
-type Records = LineRun | list[tuple[Parsed, int]]
-"""Records with the numbers of their lines."""
-
-_EXPORTS: Final = {
-    "json": rb'\{"topic": ?"[^"]+", ?"partition": ?\d+, ?"offset": ?\d+,.*"key": ?.*"(value|payload)": ?',
-    "csv": rb'"?topic"?([,;\t])"?partition"?\1"?offset"?\1"?timestamp"?\1"?key"?\1"?value\b',
-}
-"""How the first line of an export begins, by the export's format."""
-_EXPORT_START_BYTES: Final = 4096
 _CELLS_HINT: Final = (
     "the cells of a table are strings: give --json-column NAME for each column of numbers or booleans, and "
     "--null-value '' to make empty cells null"
@@ -100,26 +89,19 @@ class Reading:
 
 class Source(NamedTuple):
     """Where records come from and how a line is read. `encoding` None: the input is not recoded. `encode`: applies the
-    schemas to the record of a line. `parse` None: `plain` reads the lines. `warn` must drop repeated sentences.
-    `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key. `only_line` replaces the files.
-    `csv` returns the reader of a CSV file by the file's name. `id_warning` returns the warning for values without a
-    schema id; None where none is wanted. `as_new`: records do not keep the partitions and timestamps of their lines."""
+    schemas to the record of a line. `parse` None: `plain` reads the lines. `only_line` replaces the files. `csv`
+    returns the reader of a CSV file by the file's name. `on_first_line` gets the first of each file's plain lines, with
+    the file's name, and the key separator unless a schema reads the parts as JSON."""
 
     files: tuple[str, ...]
     parse: Callable[[bytes, int], Parsed | None] | None
-    partition: int | None
     whole: bool
     plain: LineFormat
-    warn: Callable[[str], None]
     encoding: str | None = None
     encode: Callable[[Parsed, int], Parsed] | None = None
-    finds_keys: bool | None = None
-    key_format: str = "string"
     only_line: bytes | None = None
     csv: Callable[[str], CsvFile] | None = None
-    choice: PartitionerChoice = PartitionerChoice()
-    id_warning: Callable[[], str] | None = None
-    as_new: bool = False
+    on_first_line: Callable[[bytes, str, bytes | None], None] = lambda line, name, separator: None
 
     def read(self, reading: Reading) -> None:
         """Read all records. Raises UsageError and InputStopped, after the records before the faulty line."""
@@ -164,8 +146,8 @@ class Source(NamedTuple):
         with intake.naming(name):
             groups = filter(None, intake.lines(reading.pieces(descriptor, self.encoding)))
             for lines in _without_last_blank(groups, cache(self._is_refused)):
-                if not before and (warning := _format_warning(lines[0], name, self)):
-                    self.warn(warning)
+                if not before and self.parse is None:
+                    self.on_first_line(lines[0], source_name(name), None if self.encode else self.plain.separator)
                 if run := self.plain.parse_run(lines) if self.parse is None and self.encode is None else None:
                     reading.add_run(run, before + 1)
                 else:
@@ -199,25 +181,6 @@ class Source(NamedTuple):
             line_name = f"line {number} of {source_name(name)}"
             error.message = f"{line_name} was not produced, because encoding it with a schema failed: {error.message}"
             raise InputStopped(error) from None
-
-
-def _format_warning(line: bytes, name: str, source: Source) -> str:
-    """Return the warning for a first line that belongs to an export or a table, but is read as plain text; else ''."""
-    start, separator = line[:_EXPORT_START_BYTES], source.plain.separator
-    form = next((form for form, pattern in _EXPORTS.items() if re.match(pattern, start)), None)
-    if form is not None and source.parse is None:
-        return (
-            f"{source_name(name)} looks like the output of `record consume -o {form}`, but its lines are written as "
-            f"plain text; to load the exported keys, values and headers, give --{form}"
-        )
-    if separator in (b",", b";", b"\t") and (
-        name.lower().endswith((".csv", ".tsv")) or (line.startswith(b'"') and b'"' + separator in line)
-    ):
-        return (
-            f"{source_name(name)} looks like CSV, but --key-separator keeps quotation marks and writes a header row as "
-            "a record; to read a table with a header row, give --csv --key-column NAME instead"
-        )
-    return ""
 
 
 def _without_last_blank(groups: Iterable[list[bytes]], is_refused: Callable[[bytes], bool]) -> Iterator[list[bytes]]:

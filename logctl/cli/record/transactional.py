@@ -7,8 +7,8 @@ from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.cli.record import input as intake
-from logctl.cli.record.producing import feed, offsets_text, progress_of
-from logctl.cli.record.source import InputStopped, Source
+from logctl.cli.record.producing import Feed, offsets_text, progress_of
+from logctl.cli.record.source import InputStopped
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.client.admin.configs import Entity, describe_each
@@ -31,19 +31,19 @@ _MAX_TIMEOUT: Final = "transaction.max.timeout.ms"
 
 
 def produce_in_transaction(
-    session: Session, topic: str, options: ProduceOptions, source: Source, name: str, timeout_ms: int | None
+    session: Session, topic: str, options: ProduceOptions, feed: Feed, name: str, timeout_ms: int | None
 ) -> int:
     """`name`: the transactional id. `timeout_ms` None: the default, or the cluster's maximum if that is lower."""
     transaction = TransactionalProducer(
         session.cluster, name, options, lambda: int(time.time() * 1000), timeout_ms or DEFAULT_TIMEOUT_MS
     )
     # A wrong topic or partition must not fence a running producer, so the topic is opened first.
-    producer = transaction.topic(topic, session.deadline, partition=source.partition)
+    producer = transaction.topic(topic, session.deadline, partition=feed.keys.partition)
     _init(session, transaction, may_lower=timeout_ms is None)
     progress = progress_of(session, producer)
     transaction.begin()
     with intake.Interrupts(termination=True) as interrupts:
-        is_committed = _write(session, transaction, producer, source, interrupts, progress)
+        is_committed = _write(transaction, producer, feed, interrupts, progress)
     if not is_committed:
         interrupts.raise_termination()
     return Exit.DONE if is_committed else Exit.INTERRUPTED
@@ -69,10 +69,9 @@ def _max_timeout_ms(session: Session) -> int | None:
 
 
 def _write(
-    session: Session,
     transaction: TransactionalProducer,
     producer: Producer,
-    source: Source,
+    feed: Feed,
     interrupts: intake.Interrupts,
     progress: output.Progress,
 ) -> bool:
@@ -80,7 +79,7 @@ def _write(
     tally = producer.tally
     try:
         try:
-            feed(session.cluster, producer, source, interrupts, progress)
+            feed.send(producer, interrupts, progress)
             if not interrupts.pending:
                 transaction.flush()
                 transaction.check_topics()
@@ -138,7 +137,7 @@ def _unknown(transaction: TransactionalProducer, topic: str, tally: Tally, error
         "that the outcome is still open"
     )
     for number, (offset, _) in sorted(tally.offsets.items())[:1]:
-        read = f"record consume -p {number} --from {offset} --to {offset + 1} --isolation read_committed"
+        read = f"record consume -p {number} --from {offset} --to {offset + 1}"
         hint += (
             f"; if another producer has used the transactional id meanwhile, run {_command(read, topic)} instead: "
             "when it succeeds, it prints a record only if your records were committed"

@@ -12,8 +12,8 @@ from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.preview import SHELL_HINT, preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
 from logctl.admin.listings.text import neutral
+from logctl.admin.record_io.decision import RecordWork, report, work_decision
 from logctl.admin.runner import ChangeRun, Confirmation, guard_decision, guard_inputs, refuse
 from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.output import as_table, note, terminal_width, warn
@@ -84,10 +84,22 @@ def approved(question: str, on: str) -> bool:
 
 
 def check_allowed(session: Session, action: str, what: str, **arguments: str) -> None:
-    """Raise Declined if the guard forbids a write that has no plan, such as producing records or committing offsets."""
-    discover_in(session.cluster, session.cluster.refresh(session.deadline, TEAM_TOPICS))
-    plan = Plan(what, steps=(Step(action, what, arguments),), cluster_id=session.cluster.cluster_id)
-    refuse(guard_decision(session, plan, Confirmation(yes=True)))
+    """Raise Declined if the guard forbids a write that has no plan and no checks, as in Apache Kafka's scripts."""
+    refuse(work_decision(session, RecordWork(action, what, arguments)))
+
+
+def permit(session: Session, work: RecordWork, *, may_ask: bool = True) -> Session:
+    """Return the session in which work on records may go ahead. A terminal asks about each harm. Raises Declined."""
+    decision = work_decision(session, work)
+    if decision.harms and may_ask and can_ask():
+        allowing = session._replace(allowed=session.allowed.union(decision.harm_kinds))
+        refuse(work_decision(allowing, work))
+        for kind, harms in by_kind(decision.harms).items():
+            _ask_harm(kind, harm_sentences(harms))
+        return allowing
+    refuse(decision)
+    report(session, work.consequences)
+    return session
 
 
 def confirm_command(context: Context, what: str, *, yes: bool, name: str | None = None, risk: Risk = Risk.SAFE) -> None:

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 _GROUPS_AT_ONCE: Final = 500
 _FIRST_FETCH_OF_MANY: Final = 8
+_LAST_COMMIT_WITH_RETENTION: Final = 4
 HAS_MEMBERS: Final = (
     errors.UNKNOWN_MEMBER_ID,
     errors.ILLEGAL_GENERATION,
@@ -101,16 +102,38 @@ def stable_offsets(
 
     Raises the refusal, also while an open transaction has sent one of the offsets.
     """
+    return _offsets(_entries(cluster, group, partitions, deadline, stable=True), _names_by_id(cluster))
 
+
+def commit_metadata(
+    cluster: Cluster, group: str, partitions: Sequence[TopicPartition], deadline: Deadline, *, stable: bool
+) -> dict[TopicPartition, str]:
+    """Return the metadata of a group's commits, also of those with the offset -1. Raises as `stable_offsets`."""
+    names = _names_by_id(cluster)
+    return {
+        (topic.name or names[topic.topic_id], entry.partition_index): entry.metadata
+        for topic in _entries(cluster, group, partitions, deadline, stable=stable)
+        for entry in topic.partitions
+        if entry.metadata
+    }
+
+
+def _names_by_id(cluster: Cluster) -> dict[bytes, str]:
+    return {topic_id: name for name, topic_id in cluster.topic_ids.items()}
+
+
+def _entries(
+    cluster: Cluster, group: str, partitions: Sequence[TopicPartition], deadline: Deadline, *, stable: bool
+) -> Any:
     def read(_: Sequence[str], response: OffsetFetchResponse) -> Iterator[GroupResult]:
         result = response.groups[0] if response.groups else response
         yield GroupResult(group, worst_code(result), None, result.topics)
 
-    request = _fetch_request([group], {group: partitions}, cluster.topic_ids, stable=True)
+    request = _fetch_request([group], {group: partitions}, cluster.topic_ids, stable=stable)
     answers = Coordinators(cluster).ask([group], lambda _: request, read, deadline)
     for failure in answers.failures.values():
         raise failure
-    return _offsets(answers.found[group], {topic_id: name for name, topic_id in cluster.topic_ids.items()})
+    return answers.found[group]
 
 
 def _offsets(topics: Iterable[Any], names: Mapping[bytes, str]) -> dict[TopicPartition, OffsetAndMetadata]:
@@ -284,6 +307,27 @@ def alter_offsets(
 ) -> LogctlError | None:
     """Set offsets without being a member, which the coordinator allows while the group is empty."""
     return _change(coordinators, group, _alter_request(coordinators.cluster, group, kind, offsets, details), deadline)
+
+
+def keep_offsets(
+    cluster: Cluster,
+    group: str,
+    offsets: Mapping[TopicPartition, int],
+    details: CommitDetails,
+    retention_ms: int,
+    deadline: Deadline,
+) -> None:
+    """Commit offsets of a group without members that expire only after this time. Raises the refusal."""
+    coordinators = Coordinators(cluster)
+    coordinators.locate([group], deadline)
+    if (coordinator := coordinators.of.get(group)) is None:
+        raise OperationFailed(f"group {group} has no coordinator")
+    request: Any = _alter_request(cluster, group, None, offsets, details)
+    request.retention_time_ms = retention_ms
+    call = cluster.client.submit(coordinator.address, request, _LAST_COMMIT_WITH_RETENTION)
+    cluster.client.wait([call], deadline)
+    if code := worst_code(cluster.client.finish(call, deadline)):
+        raise refusal(f"committed offsets of group {group}", code)
 
 
 def _alter_request(

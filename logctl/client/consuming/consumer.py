@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 from logctl.client.consuming.fetch_session import FetchCursor
 from logctl.client.consuming.last_records import last_records_start
+from logctl.client.consuming.open_transactions import OpenTransaction, settled_ranges
 from logctl.client.consuming.read_errors import TopicCreatedAgain, partition_text
 from logctl.client.consuming.span_reader import (
     Notice,
@@ -34,7 +35,7 @@ from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.common.times import seconds_hint
 from logctl.wire import errors
-from logctl.wire.records import BatchHeader, Record
+from logctl.wire.records import Record
 
 _FAR_OFFSETS: Final = 100_000
 
@@ -65,6 +66,8 @@ class ConsumeOptions(NamedTuple):
     """Returns a topic's prefilter, which sees the stored records and must flag all that `keep` needs to see."""
     metadata: Metadata | None = None
     """A fresh answer about exactly the topics, which replaces the consumer's first request."""
+    settles: bool = False
+    """A read of committed records up to an end looks for open transactions, as `open_transactions.py` describes."""
 
 
 class Delivered(NamedTuple):
@@ -89,8 +92,8 @@ class Consumer(SpanReader):
         """How many records were read, wanted or not."""
         self.done: dict[TopicPartition, int] = {}
         """Where to go on in each partition, behind everything that was delivered and that the caller came back from."""
-        self.batch: BatchHeader | None = None
-        """The header of the batch from which the last delivery came."""
+        self.ended_by: dict[TopicPartition, OpenTransaction] = {}
+        """With `options.settles`, the open transactions that end the read before its stop."""
         self.waits_for_partitions = False
         """Go on without a partition: some may come."""
         self._options = options
@@ -131,7 +134,10 @@ class Consumer(SpanReader):
         """Read these partitions too, from the `offsets` given up to those of `until`, and otherwise from where to where
         the options say."""
         options = self._options
-        held = ranges(self._cluster, partitions, options.committed, deadline)
+        if options.settles and options.committed and options.stop is not None:
+            held, still_open = settled_ranges(self._cluster, partitions, deadline)
+        else:
+            held, still_open = ranges(self._cluster, partitions, options.committed, deadline), {}
         starts = self._resolve(options.start, held, deadline)
         if self._first_partitions:
             starts |= {
@@ -148,6 +154,7 @@ class Consumer(SpanReader):
             stops = {**self._resolve(options.stop, searched, deadline), **(until or {})}
             if options.stop.kind is PositionKind.OFFSET and (warning := _far_stop_warning(options.stop.value, held)):
                 self._cluster.warn_operator(warning)
+            self._note_early_ends(still_open, stops, until or {})
         written = held
         if options.committed and any(offsets.get(at, starts[at]) > held[at].end for at in held):
             written = ranges(self._cluster, partitions, False, deadline)
@@ -160,6 +167,18 @@ class Consumer(SpanReader):
             stop = min(stops[partition], found.end) if partition in stops else None
             start = offsets.get(partition, starts[partition])
             self.add({partition: (self._within(partition, start, written[partition]), stop)})
+
+    def _note_early_ends(
+        self,
+        still_open: Mapping[TopicPartition, OpenTransaction],
+        stops: Mapping[TopicPartition, int],
+        until: Mapping[TopicPartition, int],
+    ) -> None:
+        """Keep the transactions that lie before a stop. A stop that is no named offset was resolved up to them."""
+        is_offset = self._options.stop is not None and self._options.stop.kind is PositionKind.OFFSET
+        for partition, transaction in still_open.items():
+            if stops[partition] > transaction.offset - (not (is_offset or partition in until)):
+                self.ended_by[partition] = transaction
 
     def _resolve(
         self, position: Position, held: Mapping[TopicPartition, Range], deadline: Deadline
@@ -264,7 +283,6 @@ class Consumer(SpanReader):
         prefilter = self._options.prefilter_in(portion.partition[0]) if self._options.prefilter_in else None
         for records, count, header in self.candidates(portion, prefilter):
             self.scanned += count
-            self.batch = header
             if prepare is not None:
                 records = list(map(prepare, records))
             if count:

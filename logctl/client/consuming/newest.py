@@ -19,7 +19,7 @@ from logctl.client.consuming.span_reader import Notice
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, list_offsets
 from logctl.client.routing import Cluster
-from logctl.wire.records import BatchHeader, Record
+from logctl.wire.records import Record
 
 _GROWTH: Final = 4
 _LARGEST_WINDOW: Final = 200_000
@@ -33,7 +33,6 @@ class _Kept(NamedTuple):
     place: TopicPartition
     offset: int
     record: Record
-    batch: BatchHeader | None
 
 
 class NewestConsumer(Consumer):
@@ -64,8 +63,7 @@ class NewestConsumer(Consumer):
             if len(kept) == self._count:
                 unread = self._after(kept[0].timestamp, unread)
             window = min(window * _GROWTH, _LARGEST_WINDOW)
-        for ((topic, number), batch), run in groupby(sorted(kept), lambda entry: (entry.place, entry.batch)):
-            self.batch = batch
+        for (topic, number), run in groupby(sorted(kept), lambda entry: entry.place):
             yield Delivered(topic, number, [entry.record for entry in run])
         yield from self._superseded(kept)
 
@@ -88,7 +86,7 @@ class NewestConsumer(Consumer):
             if record.offset >= self._last_matches.get(place, record).offset:
                 self._last_matches[place] = record
             add = heapq.heappush if len(kept) < self._count else heapq.heappushpop
-            add(kept, _Kept(record.timestamp, place, record.offset, record, self.batch))
+            add(kept, _Kept(record.timestamp, place, record.offset, record))
 
     def _after(self, timestamp_ms: int, unread: dict[TopicPartition, Range]) -> dict[TopicPartition, Range]:
         """Return the parts of the ranges that may hold a record after this time."""

@@ -125,8 +125,6 @@ class SpanReader(PartitionFetcher[FetchCursor]):
         super().__init__(cluster, timeout_s)
         self.on_turn: Callable[[], None] = lambda: None
         """Called at least once a second while reading; may add partitions and drop them."""
-        self.on_walked: Callable[[TopicPartition, list[WalkedBatch]], None] = lambda partition, walked: None
-        """Called with the batches of each response, including markers."""
         self.end_offsets: dict[TopicPartition, int] = {}
         """Up to where the last responses let records be read. A partition is missing until its leader has responded."""
         self._fetch = options
@@ -257,7 +255,6 @@ class SpanReader(PartitionFetcher[FetchCursor]):
         if answer.records or since >= self.end_offsets[partition]:
             self._remote.end(partition)
         batches, walked = self._walk(cursor, answer)
-        self.on_walked(partition, walked)
         cursor.was_out_of_range = False
         if cursor.checked_epoch is not None and since <= answer.high_watermark:
             cursor.seen_epoch = cursor.checked_epoch

@@ -41,7 +41,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from logctl.client.connection.dial import AdvertisedUnreachable
 from logctl.client.consuming.read_errors import partition_text
 from logctl.client.deadline import Deadline
-from logctl.client.names import check_name, near_names, unknown_topics
+from logctl.client.names import check_name, unknown_topics
 from logctl.client.producing.auto_created import request_creation
 from logctl.client.producing.batch_sender import (
     NOT_YET,
@@ -163,7 +163,6 @@ class Producer(BatchSender[Batch]):
         self._on_done = on_done
         self.topic = topic
         self.tally = Tally()
-        self.created: list[str] | None = None
         self._options = options
         self._now_ms = now_ms
         self._sticky = Sticky(now_ms())
@@ -191,7 +190,7 @@ class Producer(BatchSender[Batch]):
 
     def open(self, deadline: Deadline, partition: int | None = None) -> None:
         """Fetch the partitions and a producer id; `partition` is one that will be asked for. Where the cluster
-        creates topics by itself, one that does not exist is created; `created` holds existing names like it then.
+        creates topics by itself, one that does not exist is created.
 
         Raises OperationFailed, with near names, for an unknown topic, and UsageError for a partition it does not have.
         """
@@ -201,7 +200,6 @@ class Producer(BatchSender[Batch]):
             found = request_creation(self._cluster, self.topic, deadline)
             if found is None:
                 raise unknown_topics([self.topic], names)
-            self.created = near_names(self.topic, names)
         if found.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
             raise refusal(f"topic {self.topic}", found.error_code, name=self.topic)
         identity = self._new_identity(deadline)

@@ -41,16 +41,20 @@ class AvroCodec:
     def readable(self, payload: bytes) -> Any:
         return self._read(payload, exact=False)
 
+    def with_branches(self, payload: bytes) -> Any:
+        """Return the readable document with the name of each union's branch."""
+        return self._read(payload, exact=False, names_branches=True)
+
     def encode(self, document: Any, message: str = "") -> bytes:
         writer = AvroWriter(is_avro_json=self._is_avro_json)
         self._root.write(writer, document)
         data = bytes(writer.data)
         return data[read_zigzag(data, 0)[1] :] if self._is_bytes else data
 
-    def _read(self, payload: bytes, *, exact: bool) -> Any:
+    def _read(self, payload: bytes, *, exact: bool, names_branches: bool = False) -> Any:
         data = zigzag(len(payload)) + payload if self._is_bytes else payload
         reader = AvroReader(data, exact=exact, is_avro_json=self._is_avro_json)
-        reader.checks_precision = self._checks_precision
+        reader.checks_precision, reader.names_branches = self._checks_precision, names_branches
         try:
             document = self._root.read(reader)
             if reader.position < len(reader.data):

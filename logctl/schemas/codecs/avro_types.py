@@ -54,13 +54,14 @@ class _Walk:
 
 
 class AvroReader(_Walk):
-    """`exact`: the document is reversible. Otherwise bytes are text or hexadecimal, and unions name no branch.
+    """`exact`: the document is reversible. Otherwise bytes are text or hexadecimal, and unions name their branch
+    only with `names_branches`.
 
     Invalid UTF-8, booleans above 1 and repeated map keys are refused. Java reads these, but loses data."""
 
     def __init__(self, data: bytes, *, exact: bool, is_avro_json: bool) -> None:
         super().__init__(min(_COST_MAX, _COST_MIN + _COST_PER_BYTE * len(data)), is_avro_json)
-        self.checks_precision = False
+        self.checks_precision = self.names_branches = False
         self.data = data
         self.position = 0
         self.exact = exact
@@ -448,9 +449,14 @@ class UnionType(TypeCodec):
             raise DataMisfit(f"the Avro data selects branch number {index}, which the union does not have")
         branch = self._branches[index]
         value = branch.read(reader)
-        if value is None or not reader.exact:
+        if value is None or not (reader.exact or reader.names_branches):
             return value
-        if not reader.is_avro_json and self._named(value) is None and not self._needs_name(value, reader, index):
+        if (
+            reader.exact
+            and not reader.is_avro_json
+            and self._named(value) is None
+            and not self._needs_name(value, reader, index)
+        ):
             return value
         reader.spend(1, len(branch.name))
         return codec.NamedBranch({branch.name: value})

@@ -39,8 +39,8 @@ from logctl.admin.records.browse import (
 from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.reading import DecodingChoice, RecordReading
 from logctl.admin.records.record_fields import RecordField, parse_field
-from logctl.admin.records.search import RecordSearch
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.matching import RecordSearch
+from logctl.admin.records.search.selection import RecordSelection
 from logctl.admin.records.text import Forms
 from logctl.admin.records.topic_formats import TopicFormat, formats_of
 from logctl.client.names import check_name

@@ -17,7 +17,7 @@ from textual.widgets import Input, Static
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import BrowsedRecord
 from logctl.admin.records.decoding import AUTO, PAYLOAD_FORMS, PayloadDecoder
-from logctl.admin.records.search import RecordSearch, exact_term
+from logctl.admin.records.search.matching import RecordSearch, exact_term
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.dialogs.dialog_keys import DialogKeys

@@ -10,12 +10,12 @@ from logctl.admin.changes.events import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
-from logctl.admin.copying.origins import original_of
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import PayloadDecoder
-from logctl.admin.records.filters import NO_SCHEMAS
 from logctl.admin.records.key_placement import partitioner_choice
+from logctl.admin.records.origins import original_of
+from logctl.admin.records.search.filters import NO_SCHEMAS
 from logctl.admin.records.single_write import check_target, place_record, write_record
 from logctl.admin.runner import ChangeRun, Confirmation, refuse
 from logctl.tui.records.record_address import RecordAddress

@@ -29,7 +29,7 @@ from logctl.tui.widgets.table import ItemTable, PaintedLine
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from logctl.admin.records.search import RecordSearch
+    from logctl.admin.records.search.matching import RecordSearch
     from logctl.tui.app import DashboardApp
     from logctl.tui.data.collect import Item
     from logctl.tui.screens.messages import Messages

@@ -82,7 +82,8 @@ def _search_rest(browsing: TopicBrowsing) -> None:
 
 
 def _search_help(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.admin.records import masks, search
+    from logctl.admin.records import masks
+    from logctl.admin.records.search import matching as search
 
     rules = [line[4:] for line in (masks.__doc__ or "").splitlines() if line.startswith("    ")]
     lines = [*search.explained(), "", "Rules that mask record data (--mask, or logctl.mask in the context):", *rules]

@@ -181,7 +181,7 @@ def test_refusals_in_several_partitions_with_the_older_transaction_protocol(site
     monkeypatch.setattr(run, "_COMMIT_S", 0)
     records = [record._replace(timestamp=int(row in (90, 121, 150))) for row, record in enumerate(numbered(200, 3))]
     source, target = site.topic(records, 3), site.topic((), 2, "message.timestamp.before.max.ms=1d")
-    site(line := f"record copy {source} {target} --rate 400 --allow copies-expire -y", 1)
+    site(line := f"record copy {source} {target} --rate 400 --allow copies-expire,records-refused -y", 1)
     site(f"{line} --timestamps now")
     assert site.values(target) == list(range(200))
 
@@ -362,10 +362,11 @@ def test_the_hints_of_refusals_work_as_printed_and_repeat_no_record(site, flags)
     site(f"{line} --skip-record 0:3", 2)
     finished = run_hint(run_hint(refusal, 1))
     site(f"config set --topic {target} max.message.bytes=1MiB -y --allow batches-refused")
-    site(line, 0 if "group" in flags else 5)
     assert site.values(target) == [2, 3, 5, 6, 8, 10]
     run_hint(finished)
     assert len({*site.values(target)}) == len(site.values(target)) == 7
+    site(line)
+    assert site.values(target) == [2, 3, 4, 5, 6, 8, *[9] * ("group" not in flags), 10]
 
 
 def placed(key_hash, partitions, prefix=b"k"):
@@ -417,19 +418,20 @@ def test_a_resumed_copy_previews_and_counts_what_is_left(site, before_second_com
     assert "wait for the next run" in site(f"record copy {words} -y").err
 
 
-def test_the_result_has_the_count_and_a_repeated_copy_is_refused(site):
+def test_the_result_has_the_count_and_a_repeated_copy_sends_nothing(site):
     source, target = site.topic(numbered(5)), site.topic()
     with api.connect(site.address) as kafka:
         [result] = kafka.record.copy(source, target).apply(yes=True).document["changes"]
     assert result["now"]["records"] == 5
-    assert "--allow records-repeated" in site(f"record copy {source} {target} -y", 5).err
+    site(f"record copy {source} {target} -y")
+    assert site.values(target) == list(range(5))
     site(f"record copy {source} {target} --from 4 --to 3 -y", 2)
 
 
-def test_a_group_moves_past_dead_letters_that_all_lack_an_origin(site):
+def test_a_group_moves_past_dead_letters_that_all_lack_an_origin_only_on_request(site):
     source = site.topic(numbered(1))
-    for code in (4, 0):
-        site(f"record copy {source} --to-origin --group {source} -y", code)
+    for options, code in (("", 5), ("--allow dead-letters-passed", 4), ("", 0)):
+        site(f"record copy {source} --to-origin --group {source} {options} -y", code)
 
 
 def test_the_topics_of_the_team_and_of_services_are_no_targets(site):

@@ -36,7 +36,7 @@ def test_a_record_returns_as_it_was_written_unless_options_change_it(address, lo
     write(address, "pay", [original])
     logctl("record copy pay aside --create --origin-headers -y")
     for options in ("", "--keep-bookkeeping", "--drop-header 'tr*' --set-header empty=no --timestamps now"):
-        logctl(f"record copy aside --to-origin {options} {options and '--allow records-repeated'} -y")
+        logctl(f"record copy aside --to-origin {options} {options and '--no-skip-copied'} -y")
     _, returned, kept, changed = read(address, "pay")
     assert (returned, [kept]) == (original, read(address, "aside"))
     assert changed.headers == [("empty", b"no")]

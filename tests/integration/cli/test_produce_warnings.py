@@ -1,4 +1,4 @@
-"""logctl record produce warns of input that is probably loaded in the wrong way, and refuses damaged dumps."""
+"""logctl record produce refuses input that would be loaded in the wrong way, and damaged dumps."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from zlib import crc32
 import pytest
 from support.clusters.registry import running_registry
 
-from logctl.admin.records.foreign_dumps import from_kcat
+from logctl.admin.records.loading.foreign_dumps import from_kcat
 from logctl.cli.shell.exits import Exit
 
 FRAMED = {"value": "000000000702", "value_encoding": "hex"}
@@ -17,25 +17,25 @@ ID_HEADER = {"key": "__value_schema_id", "value": "0000000007", "value_encoding"
 
 
 @pytest.mark.parametrize(
-    ("newest", "warns"),
+    ("newest", "is_refused"),
     [
         (FRAMED, True),
         ({"value": "x", "headers": [ID_HEADER]}, True),
         ({"value": "1700000000000", "value_encoding": "long"}, False),
     ],
 )
-def test_plain_values_behind_a_value_with_a_schema_id(logctl, topic, newest, warns):
+def test_plain_values_behind_a_value_with_a_schema_id(logctl, topic, newest, is_refused):
     for _ in range(2):
         assert "--encode" not in logctl("record", "produce", topic, "--json", stdin=json.dumps(newest)).err
     done = logctl("record", "produce", topic, stdin="a\nb\n")
-    assert (done.code, done.err.count("give --encode")) == (0, warns)
+    assert (done.code, done.err.count("give --encode")) == (5 * is_refused, is_refused)
 
 
 def test_plain_values_for_an_empty_topic_with_a_subject(logctl, topic):
     with running_registry("NONE") as registry:
         registry.register(f"{topic}-value", {"type": "int"})
         done = logctl("record", "produce", topic, "--value", "7", env={"LOGCTL_REGISTRY_URL": registry.url})
-    assert done.code == 0
+    assert done.code == 5
     assert f"has the subject {topic}-value" in done.err
 
 
@@ -44,15 +44,6 @@ def test_a_registry_that_does_not_answer_is_not_mentioned(logctl, topic):
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"
         done = logctl("record", "produce", topic, "--value", "7", env={"LOGCTL_REGISTRY_URL": url})
     assert (done.code, len(done.err.splitlines())) == (0, 1)
-
-
-@pytest.mark.parametrize("form", ["json", "csv"])
-def test_an_export_that_is_loaded_as_lines(logctl, topic, form):
-    logctl("record", "produce", topic, "--value", "a")
-    export = logctl("record", "consume", topic, "-o", form).out
-    assert "looks like" not in logctl("record", "produce", topic, f"--{form}", stdin=export).err
-    done = logctl("record", "produce", topic, stdin=export)
-    assert (done.code, done.err.count(f"give --{form}")) == (0, 1)
 
 
 def test_a_dump_of_kcat_with_replaced_bytes_is_refused(logctl, topic):
@@ -100,20 +91,6 @@ def test_as_new_warns_if_no_keys_show_a_hash(logctl, topic):
     assert (done.code, done.err.count("neither the source's keys")) == (0, 1)
 
 
-@pytest.mark.parametrize("flags", [["--json"], ["--csv", "--as-new"], ["--json", "--partition", "0"]])
-def test_an_export_for_a_compacted_topic_with_records(logctl, topic, flags):
-    name = f"{topic}-table"
-    assert logctl("topic", "create", name, "--partitions", "1", "--config", "cleanup.policy=compact").code == 0
-    export = _export(flags[0][2:], [(0, _OLD_MS, key, "old") for key in "abc"])
-    for target in (name, topic, topic):
-        assert "compacted" not in logctl("record", "produce", target, *flags, stdin=export).err
-    changes = '{"key": "a", "value": "new"}\n{"key": "b", "value": null}\n'
-    assert "compacted" not in logctl("record", "produce", name, "--json", stdin=changes).err
-    assert "compacted" not in logctl("record", "produce", name, "--tombstones", "--timestamp", "1h", stdin="z").err
-    done = logctl("record", "produce", name, *flags, stdin=export)
-    assert (done.code, done.err.count("bring deleted keys back"), "at least 2 keys" in done.err) == (0, 1, True)
-
-
 @pytest.mark.parametrize(("document", "hint"), [({"value": 1}, "jq -c . FILE"), ([{"value": 1}], "jq -c '.[]' FILE")])
 def test_the_hint_for_indented_json(logctl, topic, document, hint):
     assert hint in logctl("record", "produce", topic, "--json", stdin=json.dumps(document, indent=2)).err
@@ -134,17 +111,17 @@ def test_an_export_with_the_ids_of_another_registry(logctl, topic, form):
         raw, decoded = (
             logctl("record", "consume", topic, "-o", form, *more, env=old).out for more in ([], ["--decode"])
         )
-        load = "record", "produce", topic, f"--{form}"
+        load = "record", "produce", topic, f"--{form}", "--as-new"
         assert "schema id" not in logctl(*load, stdin=raw, env=old).err
         done = logctl(*load, stdin=raw, env=new)
         assert (done.code, done.err.count(f"no version of subject {topic}-value"), "--decode" in done.err) == (
-            0,
+            5,
             1,
             True,
         )
         assert "--encode" in logctl(*load, stdin=decoded, env=new).err
         done = logctl(*load, stdin=decoded.replace("holder", "plate"), env=new)
-        assert (done.code, done.err.count("no version of subject"), "give --encode" in done.err) == (2, 1, True)
+        assert (done.code, "give --encode" in done.err) == (5, True)
         done = logctl(*load, "--encode", stdin=decoded, env=new)
         assert (done.code, "schema id" in done.err) == (0, False)
         last = logctl("record", "consume", topic, "--decode", "-o", "json", env=new).out.splitlines()[-1]
@@ -166,7 +143,7 @@ def test_which_schema_ids_of_a_load_are_reported(logctl, topic):
         ]:
             env = {"LOGCTL_REGISTRY_URL": registry.url}
             done = logctl("record", "produce", topic, "--json", stdin=json.dumps(line), env=env)
-            assert (done.code, expected in done.err, "--decode" in done.err) == (0, True, bool(expected)), line
+            assert (done.code, expected in done.err) == (5 if expected else 0, True), line
 
 
 def test_schema_ids_that_cannot_be_checked(logctl, topic):
@@ -183,7 +160,7 @@ def test_zero_bytes_in_a_csv_export(logctl, topic):
     export = logctl("record", "consume", topic, "-o", "csv").out
     assert "\0" not in export
     for text in (export, "key,value,headers,exact\n\0\1,a\0,attempts=\0\0\0\3,\n"):
-        assert logctl("record", "produce", topic, "--csv", stdin=text).code == 0
+        assert logctl("record", "produce", topic, "--csv", "--as-new", stdin=text).code == 0
     loaded = map(json.loads, logctl("record", "consume", topic, "-o", "json").out.splitlines())
     assert [{name: item[name] for name in record} for item in loaded] == [record] * 3
 

@@ -7,6 +7,7 @@ import json
 import signal
 import subprocess
 import time
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -101,7 +102,7 @@ def test_a_table_is_loaded_up_to_its_bad_row_and_its_export_loads_again(logctl: 
     assert "separated by semicolons" in done.err
     assert "wrote 1 record before it, and none after it\n  line 4 has 1 cell" in done.err
     export = logctl("record", "consume", topic, "-o", "csv").out
-    assert logctl("record", "produce", topic, "--csv", stdin=export).code == 0
+    assert logctl("record", "produce", topic, "--csv", "--as-new", stdin=export).code == 0
     assert logctl("record", "consume", topic, "--format", "%k %s\n").out == '007 {"id":"007","a":"x\\ny"}\n' * 2
     assert "give --csv" in logctl("record", "produce", topic, "-K", ",", stdin='"a","b"\n').err
 
@@ -124,7 +125,9 @@ def test_a_line_that_is_wrong_stops_the_input_and_what_came_before_is_sent(logct
 
 def test_a_record_without_a_key_is_refused_by_a_compacted_topic_and_named(logctl: Logctl, name: str) -> None:
     make_topic(logctl, name, "--config", "cleanup.policy=compact")
-    done = logctl("record", "produce", name, "--json", stdin='{"key": "k", "value": "1"}\n{"value": "2"}\n')
+    load = partial(logctl, "record", "produce", name, "--json", stdin='{"key": "k", "value": "1"}\n{"value": "2"}\n')
+    assert (load().code, logctl("record", "consume", name).out) == (5, "")
+    done = load("--allow", "records-refused")
     assert done.code in (1, 4)
     assert "line 2" in done.err
 
@@ -133,7 +136,7 @@ def test_a_record_without_a_key_is_refused_by_a_compacted_topic_and_named(logctl
 
 
 def test_a_record_goes_through_json_unchanged(logctl: Logctl, name: str) -> None:
-    make_topic(logctl, name, "--partitions", "2")
+    make_topic(logctl, name, "--partitions", "2", "--config", "retention.ms=-1")
     record = {
         "key": base64.b64encode(b"\xff\x00").decode(),
         "key_encoding": "base64",
@@ -145,7 +148,7 @@ def test_a_record_goes_through_json_unchanged(logctl: Logctl, name: str) -> None
     assert logctl("record", "produce", name, "--json", stdin=json.dumps(record)).code == 0
     line = logctl("record", "consume", name, "-o", "json").out
     assert json.loads(line) == {"topic": name, "offset": 0, **record}
-    assert logctl("record", "produce", name, "--json", stdin=line).code == 0
+    assert logctl("record", "produce", name, "--json", "--allow", "records-repeated", stdin=line).code == 0
     again = logctl("record", "consume", name, "-o", "json", "--from", "1").out
     assert json.loads(again) == {**json.loads(line), "offset": 1}
 
@@ -188,7 +191,8 @@ def test_reading_begins_and_ends_at_the_given_offsets(logctl: Logctl, topic: str
     """Six records, one a second from 2023-11-14T22:13:20Z on, in three batches."""
     rows = [json.dumps({"value": str(number), "timestamp": 1_700_000_000_000 + number * 1000}) for number in range(6)]
     for first in (0, 2, 4):
-        assert logctl("record", "produce", topic, "--json", stdin=lines(rows[first : first + 2])).code == 0
+        load = "record", "produce", topic, "--json", "--allow", "copies-expire"
+        assert logctl(*load, stdin=lines(rows[first : first + 2])).code == 0
     for flags, expected in POSITIONS:
         done = logctl("record", "consume", topic, *flags)
         assert (flags, done.code, "".join(done.out.split())) == (flags, 0, expected)
@@ -225,15 +229,16 @@ def test_a_group_is_read_for_where_the_newer_protocol_is_missing(
     assert logctl(*read).out == "two\nthree\n"
     assert logctl(*read).out == ""
     dead_member(bootstrap, topic, topic)
-    refused = logctl(*read)
+    assert logctl(*read).code == 5
+    refused = logctl(*read, "--allow", "group-in-use")
     assert (refused.code, refused.out) == (1, "")
     assert f"group {topic} is Stable, and must be empty; its members: by-hand on 127.0.0.1" in refused.err
 
 
-def test_a_topic_is_created_by_writing_to_it_where_the_cluster_does_so(logctl: Logctl, topic: str) -> None:
+def test_a_missing_topic_is_created_only_on_request(logctl: Logctl, topic: str) -> None:
     done = logctl("record", "produce", f"{topic}x", stdin="x")
-    assert done.code == 0, done.err
-    assert f"topic {topic}x did not exist, and the cluster created it; did you mean {topic}" in done.err
+    assert (done.code, f"did you mean {topic}" in done.err) == (5, True)
+    assert logctl("record", "produce", f"{topic}x", "--create", stdin="x").code == 0
     assert logctl("record", "consume", f"{topic}x").out == "x\n"
 
 

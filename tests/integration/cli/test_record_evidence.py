@@ -59,13 +59,13 @@ def test_a_search_names_the_masks_that_hid_data_from_it(record, topic, target):
 
 
 @pytest.mark.parametrize("form", ["json", "csv"])
-def test_masked_lines_are_marked_and_both_sides_warn(record, topic, target, form):
+def test_masked_lines_are_marked_and_their_load_is_refused(record, topic, target, form):
     record("produce", topic, stdin=lines(['{"n":1}', ANN, ANN]))
     export = record("consume", topic, "-o", form, *MASK)
     assert ["masked" in line for line in export.out.splitlines()[-3:]] == [False, True, True]
     assert export.err.count("this export has masked records") == 1
     loaded = record("produce", target, f"--{form}", stdin=export.out)
-    assert (loaded.code, loaded.err.count("was exported with masked data")) == (0, 1)
+    assert (loaded.code, "--allow masked-values" in loaded.err) == (5, True)
     unmasked = record("consume", topic, "-o", form, "-n", "1", *MASK).err
     assert unmasked == "warning: no exported record has a part that the masking rules name (value:$.name)\n"
 
@@ -77,7 +77,7 @@ def test_masked_output_keeps_avro_bytes(record, registry, topic, written, read_a
     known, stored = ("--registry", registry.url), ["//4=", "YWJjZA=="]
     record("produce", topic, "--encode", *known, stdin=lines([json.dumps({"name": "A", "raw": x}) for x in stored]))
     export = record("consume", topic, *written, *known, *MASK).out
-    assert record("produce", topic, *read_as, "--encode", *known, stdin=export).code == 0
+    assert record("produce", topic, *read_as, "--encode", "--allow", "masked-values", *known, stdin=export).code == 0
     read = record("consume", topic, "--decode", *known).out.splitlines()
     assert [json.loads(line)["raw"] for line in read] == stored * 2
 

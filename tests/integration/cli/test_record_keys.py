@@ -133,7 +133,7 @@ def test_numbers_are_written_filtered_and_read_back(logctl: Logctl, topic: str) 
     assert logctl(*read, *rules, "-n", "1", "--key-format", "string").out == "\0\0\0\0\0\0\0* 1.5\n"
     assert logctl(*read, *rules, "-X", "logctl.mask=key", "-n", "1").out == "*** 1.5\n"
     exported = logctl("record", "consume", topic, *formats, "-o", "json").out
-    assert logctl("record", "produce", topic, "--json", *rules, stdin=exported).code == 0
+    assert logctl("record", "produce", topic, "--json", "--as-new", *rules, stdin=exported).code == 0
     assert logctl(*read, "--key-format", "hex", "--value-format", "hex").out == stored * 2
     wrong = logctl(*read, "--key-format", "int", "--value-format", "hex", "-n", "1")
     assert (wrong.code, "needs 4 bytes" in wrong.err) == (4, True)

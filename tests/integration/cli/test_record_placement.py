@@ -95,7 +95,7 @@ def test_a_written_partition_is_kept_and_a_moved_export_is_reported(logctl: Logc
 def test_a_stream_that_shows_more_partitions_after_the_sample_is_loaded_whole(
     logctl: Logctl, name: str, bootstrap: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("logctl.cli.record.key_routing._SAMPLE_BYTES", 1)
+    monkeypatch.setattr("logctl.admin.records.loading.key_routing._SAMPLE_BYTES", 1)
     filled(logctl, bootstrap, name, 2, [])
     rows = [
         {"key": key, "value": "v", "partition": n, "timestamp": 5} for n, key in enumerate(["a", None, "b", "b", None])
@@ -114,4 +114,4 @@ def test_the_export_of_one_key_warns_unless_the_target_has_the_key_there(
     source = filled(logctl, bootstrap, name, 8, [Stored(partition, b"pol-42", b"v", None, 1000)])
     target = filled(logctl, bootstrap, f"{name}-test", 3, [])
     assert "does not show whether its source had 3 partitions" in load(logctl, source, target)
-    assert "warning" not in load(logctl, source, target)
+    assert "does not show" not in load(logctl, source, target, "--allow", "records-repeated")

@@ -41,12 +41,15 @@ def record(logctl, registry):
     return partial(logctl, "record", env={"LOGCTL_REGISTRY_URL": registry.url})
 
 
+ANY_IDS = "--allow", "foreign-schema-ids,schema-id-missing"
+
+
 def write_bytes(record, topic, *pairs):
     def fields(part, data):
         return {part: None} if data is None else {part: b64encode(data).decode(), f"{part}_encoding": "base64"}
 
     lines = "".join(json.dumps(fields("key", key) | fields("value", value)) + "\n" for key, value in pairs)
-    assert record("produce", topic, "--json", stdin=lines).code == 0
+    assert record("produce", topic, "--json", *ANY_IDS, stdin=lines).code == 0
 
 
 def read_bytes(record, topic):
@@ -109,7 +112,7 @@ def test_confluent_s_serializers_and_logctl_read_each_other(logctl, record, clie
     items = record("consume", topic, *both, "-o", "json").out
     flags += "--encode", "--encode-key", "-K", "\\t", "-Z", "NULL"
     by_subject = record("produce", topic, *flags, stdin=lines.out)
-    by_id = record("produce", topic, "--json", stdin=items)
+    by_id = record("produce", topic, "--json", "--as-new", stdin=items)
     assert (by_subject.code, by_id.code) == (0, 0), by_subject.err + by_id.err
     found = [(stored, deserialize(data, of_value)) for stored, data in read_bytes(record, topic)]
     assert found == [(key, value), (key, None)] * 3
@@ -121,7 +124,7 @@ def test_an_encoded_null_is_no_tombstone_and_bytes_have_no_length(record, client
     write_bytes(record, topic, (key, null), (None, None))
     items = record("consume", topic, "--decode", "--decode-key", "-o", "json").out
     assert json.loads(items.splitlines()[0])["key"] == "/w=="
-    assert record("produce", topic, "--json", stdin=items).code == 0
+    assert record("produce", topic, "--json", "--as-new", stdin=items).code == 0
     assert read_bytes(record, topic) == [(key, null), (None, None)] * 2
 
 
@@ -198,7 +201,7 @@ def test_an_undecodable_record_is_named_and_keeps_its_bytes(logctl, record, regi
         )
     ] + ["error: 3 records could not be decoded"]
     copy = make_topic(logctl, f"{topic}-copy")
-    assert record("produce", copy, "--json", stdin=done.out).code == 0
+    assert record("produce", copy, "--json", *ANY_IDS, stdin=done.out).code == 0
     assert read_bytes(record, copy) == stored
     found = record("consume", topic, "--decode", "--grep", '"n":2')
     assert found[:2] == (4, '{"n":2}\n')
@@ -212,13 +215,8 @@ def test_a_registry_that_is_down_ends_the_command(record, registry, topic):
     down = "--registry", f"http://127.0.0.1:{free_port()}"
     assert record("consume", topic, "--decode", *down)[:2] == (7, "")
     assert record("consume", topic, *down).code == 0
-    done = record("produce", topic, "--json", *down, stdin=f'{{"value": "plain"}}\n{line}\n')
-    warning, summary, *_ = done.err.splitlines()
-    assert (done.code, warning.endswith("give --encode"), summary.startswith("1 record acknowledged")) == (
-        7,
-        True,
-        True,
-    )
+    done = record("produce", topic, "--json", *down, stdin=f'{{"value": null}}\n{line}\n')
+    assert done.code == 7
     not_produced = "line 2 of stdin was not produced, because encoding it with a schema failed"
     assert f"{not_produced}: the schema registry cannot be reached" in done.err
 
@@ -246,7 +244,7 @@ def test_masks_match_a_protobuf_field_by_either_name(record, registry, topic, ru
 )
 def test_invalid_empty_lines_at_the_end_are_ignored(record, registry, topic, flags, text):
     registry.register(f"{topic}-value", NUMBER)
-    assert record("produce", topic, *flags, stdin=f"{text}\n\n \t\n\n").code == 0
+    assert record("produce", topic, *flags, *ANY_IDS, stdin=f"{text}\n\n \t\n\n").code == 0
     assert record("produce", topic, "--encode", "-Z", "", stdin="\n").code == 0
     assert [value is None for _, value in read_bytes(record, topic)] == [False, True]
 
@@ -256,7 +254,7 @@ def test_avro_s_json_encoding_is_marked_in_json_records(record, registry, topic)
     assert record("produce", topic, "--encode", "--avro-json", stdin='{"bytes":"test"}').code == 0
     assert record("consume", topic, "--decode", "--avro-json").out == '{"bytes":"test"}\n'
     items = record("consume", topic, "--decode", "--avro-json", "-o", "json").out
-    assert record("produce", topic, "--json", stdin=items).code == 0
+    assert record("produce", topic, "--json", "--as-new", stdin=items).code == 0
     assert read_bytes(record, topic) == [(None, prefix + b"\2\x08test")] * 2
 
 
@@ -296,7 +294,7 @@ def test_another_schema_file_does_not_reveal_a_masked_field(record, registry, to
     own, other, masked = f"own.{extension}", f"other.{extension}", PAYMENT.replace("4111", "***")
     register_own(registry, topic, extension)
     assert record("produce", topic, "--encode", stdin=PAYMENT).code == 0
-    assert record("produce", topic, "--schema-file", own, stdin=PAYMENT).code == 0
+    assert record("produce", topic, "--schema-file", own, *ANY_IDS, stdin=PAYMENT).code == 0
     Path("rules").write_text("logctl.mask=$.card\n")
     Path("both").write_text(f"logctl.mask=$.card\nlogctl.schema.location={own}\n")
 
@@ -368,9 +366,10 @@ def test_json_records_without_an_id_keep_their_message_and_need_a_schema(record,
     mask = "-X", "logctl.mask=$.card"
     lines = [record("consume", topic, "-o", "json", *flags).out for flags in (file, ("--decode", *mask), mask)]
     assert [record("produce", topic, "--json", stdin=line).code for line in lines] == [2, 2, 2]
-    assert record("produce", topic, "--json", *file, "--schema-id", schema_id, stdin=lines[0]).code == 0
-    assert record("produce", topic, "--json", *file, stdin=lines[0]).code == 0
-    assert record("produce", topic, "--json", "--encode", stdin=lines[1]).code == 0
+    load = partial(record, "produce", topic, "--json", "--as-new")
+    assert load(*file, "--schema-id", schema_id, stdin=lines[0]).code == 0
+    assert load(*file, *ANY_IDS, stdin=lines[0]).code == 0
+    assert load("--encode", "--allow", "masked-values", stdin=lines[1]).code == 0
     first, *copies = (value for _, value in read_bytes(record, topic))
     assert copies == [first, first[7:], first[:7] + b"\x1a\3***"]
 
@@ -379,7 +378,8 @@ def test_a_null_that_a_file_decoded_is_no_tombstone(record, topic, tmp_path):
     (tmp_path / "n.avsc").write_text('["null","int"]')
     file = "--schema-file", str(tmp_path / "n.avsc")
     write_bytes(record, topic, (None, b"\0"), (None, None))
-    assert record("produce", topic, "--json", *file, stdin=record("consume", topic, *file, "-o", "json").out).code == 0
+    export = record("consume", topic, *file, "-o", "json").out
+    assert record("produce", topic, "--json", "--as-new", *file, stdin=export).code == 0
     assert read_bytes(record, topic) == [(None, b"\0"), (None, None)] * 2
 
 
@@ -404,7 +404,7 @@ def test_schema_ids_in_headers_as_java_writes_them(logctl, record, registry, top
         subject = f"{topic}-{header['key'].split('_')[2]}"
         guid = registry.call("POST", f"/subjects/{subject}/versions", schema)["guid"]
         items = items.replace(header["value"][2:34], guid.replace("-", ""))
-    assert record("produce", topic, "--json", stdin=items).code == 0
+    assert record("produce", topic, "--json", "--as-new", stdin=items).code == 0
     both, lines = ("--decode", "--decode-key"), "".join(f"{line}\n" for line in case["decoded"])
     assert record("consume", topic, *both, "--format", "%k %s\\n") == (0, lines, "")
     assert record("consume", topic, "--search", "$.card=4111", "--count").out == "1\n"
@@ -417,7 +417,7 @@ def test_schema_ids_in_headers_as_java_writes_them(logctl, record, registry, top
         assert json.loads(rows.out)["rows"] == [{"_key": '"k"', "card": card}], rows.err
 
     items = record("consume", topic, *both, "-o", "json").out
-    assert record("produce", topic, "--json", stdin=items).code == 0
+    assert record("produce", topic, "--json", "--as-new", stdin=items).code == 0
     flags = "--encode", "--encode-key", "--schema-id-in", "header", "-K", " ", *case["flags"]
     assert record("produce", topic, *flags, stdin=lines).code == 0
     stored = record("consume", topic, "-o", "json").out

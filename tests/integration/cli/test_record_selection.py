@@ -110,7 +110,7 @@ def test_a_copy_warns_when_the_group_overrules_its_start(record, damaged, target
 )
 def test_no_group_moves_while_the_registry_is_down(record, avro, target, options):
     down = "--registry", f"http://127.0.0.1:{free_port()}", "--timeout", "1s", "--group", avro
-    for command in (("copy", avro, target, "-y"), ("consume", avro)):
+    for command in (("copy", avro, target, "-y"), ("consume", avro, "--allow", "records-passed")):
         done = record(*command, *options, *down)
         assert (done.code not in (0, 4), "registry" in done.err) == (True, True), done
     assert record("consume", target, "-c").out == "0\n"
@@ -136,7 +136,7 @@ def test_an_unexamined_record_is_neither_a_match_nor_a_miss(record, damaged, opt
 
 
 def test_a_group_stops_before_an_unexamined_record(record, damaged):
-    command = "consume", damaged, *SEARCH, "--group", damaged, "--format", "%o "
+    command = "consume", damaged, *SEARCH, "--group", damaged, "--allow", "records-passed", "--format", "%o "
     for found in ("0 ", ""):
         done = record(*command)
         assert (done.code, done.out, "offset 2" in done.err, "--skip-unreadable" in done.err) == (1, found, True, True)
@@ -169,12 +169,8 @@ def test_a_format_is_written_searched_copied_and_masked(record, topic, target, f
     assert record("produce", topic, *rule, stdin=lines([card, SPANISH])).code == 0
     assert record("consume", topic, "--value-format", form, *SEARCH).out == card + "\n"
     assert record("copy", topic, target, *rule, *SEARCH, "-y").code == 0
-    assert (
-        record(
-            "produce", target, "--json", stdin=record("consume", target, "--value-format", form, "-o", "json").out
-        ).code
-        == 0
-    )
+    export = record("consume", target, "--value-format", form, "-o", "json").out
+    assert record("produce", target, "--json", "--as-new", stdin=export).code == 0
     assert len(set(record("consume", target, "--value-format", "hex").out.split())) == 1
     masks = *rule, "-X", "logctl.mask=value:$.card"
     assert record("consume", topic, *masks, "-n", "1").out == card.replace("4111", "***") + "\n"

@@ -113,7 +113,7 @@ def test_the_delivery_count_is_in_json_and_csv_and_the_json_can_be_produced(queu
     queue.add("a")
     line = queue.consume("-n", "1", "--follow", "-o", "json").out
     assert json.loads(line)["delivery_count"] == 1
-    queue.add([line.strip()], "--json")
+    queue.add([line.strip()], "--json", "--as-new")
     titles, cells = (row.split(",") for row in queue.consume("-n", "1", "--follow", "-o", "csv").out.splitlines())
     assert dict(zip(titles, cells, strict=True)).items() >= {"value": "a", "delivery_count": "1"}.items()
 

@@ -1,6 +1,7 @@
 """What `record consume`, `produce` and `copy` must say when a result is not what the user expects."""
 
 import itertools
+import json
 import os
 import re
 import shlex
@@ -19,13 +20,12 @@ from logctl.admin.contexts.target import mirror_side
 from logctl.admin.records.browse import TopicScan, at_position
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.text import template
-from logctl.client.consuming import span_reader
+from logctl.client.consuming import open_transactions, span_reader
 from logctl.client.positions import END
 from logctl.tui.records.record_rows import headers_cell
 from logctl.wire.records import Record
 
 NUMBERS = itertools.count()
-ABORTED = "records of aborted transactions were read too"
 OFFSET = "kafka_dlt-original-offset"
 
 
@@ -79,24 +79,27 @@ def transactions(site, *outcomes):
 
 
 @both_searches
-def test_every_read_that_shows_an_aborted_record_warns_and_no_other(site):
+def test_no_read_shows_an_aborted_or_open_record_unless_it_is_asked_to(site):
     topic, _producer = transactions(site, "commit", "abort")
-    for words in ("", "-c", "-c --grep abort", "--newest 1 --to 4", "-n 2", "--offsets 0:2-3", "--to 3", "-c --to 3"):
-        assert site(f"record consume {topic} {words}").err.count(ABORTED) == 1, words
-    assert ABORTED in site(f"record consume {topic} --group {topic} -n 2").err
-    for words in ("-n 1", "--to 1", "--grep commit", "-c --search commit", "--isolation read_committed"):
-        assert "were read too" not in site(f"record consume {topic} {words}").err, words
-    assert "not known to be committed" in site(f"record consume {topic} --newest 1").err
-    for words, is_export in (("-o json", True), ("-o csv", True), ("-o json -c", False), ("", False)):
-        assert ("a load of this export" in site(f"record consume {topic} {words}").err) == is_export
+    for words in ("", "--grep o", "--newest 5", "-n 2", "--offsets 0:0-5", "--to 3", f"--group {topic}"):
+        assert site(f"record consume {topic} {words}").out == "commit\n", words
+    assert site(f"record consume {topic} -c").out == "1\n"
+    assert site(f"record consume {topic} --isolation read_uncommitted").out.split() == ["commit", "abort", "open"]
+    with open_session(mirror_side(site.address), 30, Mock()) as session:
+        *_, page = at_position(TopicScan(session.cluster, topic, session.deadline), END)
+    assert ([one.record.value for one in page.records], len(page.notices)) == ([b"commit"], 1)
 
 
-def test_a_page_of_the_dashboard_has_a_notice_of_aborted_records(site):
-    for outcome in ("commit", "abort"):
-        topic, _producer = transactions(site, outcome)
-        with open_session(mirror_side(site.address), 30, Mock()) as session:
-            *_, page = at_position(TopicScan(session.cluster, topic, session.deadline), END)
-        assert ("aborted transactions" in "".join(page.notices)) == (outcome == "abort")
+def test_a_read_or_copy_is_incomplete_while_an_open_transaction_hides_committed_records(site, monkeypatch):
+    monkeypatch.setattr(open_transactions, "_WAIT_S", 0.01)
+    topic, producer = transactions(site, "commit")
+    write(site.address, topic, [Stored(0, None, b"later")])
+    assert site(f"record consume {topic}", 4).out == "commit\n"
+    assert json.loads(site(f"record consume {topic} -c -o json", 4).out)["complete"] is False
+    assert site(f"record consume {topic} -n 1").out == "commit\n"
+    assert "--allow records-held-back" in site(f"record copy {topic} {site.topic()} -y", 5).err
+    producer.abort_transaction(60)
+    assert site(f"record consume {topic} -n 2 --follow").out.split() == ["commit", "later"]
 
 
 def letter(origin, key, partition):
@@ -154,7 +157,7 @@ def test_a_load_of_several_topics_warns_once(site, tmp_path, form):
     if form == "json":
         export.write_bytes(subprocess.check_output([*shlex.split(re.search("`(grep.*) FILE`", warned)[1]), export]))
         assert len(export.read_text().splitlines()) == 2
-        assert "several topics" not in site(line).err
+        assert "several topics" not in site(f"{line} --as-new").err
 
 
 def test_hints_name_the_registry_property_and_the_missing_origin(site):

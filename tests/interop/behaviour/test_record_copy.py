@@ -5,6 +5,8 @@ import signal
 
 import pytest
 from confluent_kafka import Producer
+from support.change_laws.operator import Operator
+from support.change_laws.record_steps import check_record_steps
 from support.clusters.engine_matrix import OURS3, only
 from support.shared.record_copies import Stored, numbered, read, signalled, write
 from support.waiting import settles
@@ -38,6 +40,11 @@ def test_a_copy_has_the_committed_records_unchanged(logctl, cluster, topic, fres
     producer.abort_transaction(60)
 
 
+@pytest.mark.parametrize("seed", range(3, 7))
+def test_a_repeated_load_or_copy_brings_the_committed_records_once_or_is_refused(cluster, fresh, tmp_path, seed):
+    check_record_steps(Operator(tmp_path, cluster.bootstrap), fresh("law"), seed)
+
+
 def test_a_copy_that_is_killed_and_interrupted_delivers_each_record_once(logctl, cluster, topic):
     source, target = topic(6, numbered(60, 6)), topic(6)
     words, expected = ["record", "copy", source, target, "-y", "-b", cluster.bootstrap], read(cluster.bootstrap, source)
@@ -59,8 +66,9 @@ def test_a_refused_record_is_named_and_the_hint_leaves_it_out(logctl, cluster, t
     def values():
         return sorted(int(record.value) for record in read(cluster.bootstrap, target))
 
+    logctl("record", "copy", source, target, "-y", code=5)
     for _ in range(2):
-        refusal = logctl("record", "copy", source, target, "-y", code=1).err
+        refusal = logctl("record", "copy", source, target, "--allow", "records-refused", "-y", code=1).err
         assert "partition 0, offset 20" in refusal
         assert values() == list(range(20))
     logctl("record", "copy", source, target, "-y", *re.search(r"--skip-record [\d:]+", refusal)[0].split())

@@ -85,6 +85,7 @@ class ScriptedLogs:
         return PartitionData(
             partition_index=asked.partition,
             high_watermark=held.end,
+            last_stable_offset=held.end if held.stable is None else held.stable,
             aborted_transactions=held.aborted,
             records=b"".join(batches)[:most],
         )

@@ -8,8 +8,8 @@ from logctl.admin.contexts.protection import backup_stores
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
+from logctl.admin.records.configured import masked
 from logctl.cli.main import main
-from logctl.cli.record.output import masked
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError

@@ -83,23 +83,11 @@ def test_a_format_decodes_without_a_filter(consume):
 
 
 @pytest.mark.parametrize(
-    ("options", "warning"),
-    [
-        ("t:1", "aborted transactions were read too;"),
-        ("t:1 --count", "aborted transactions were read too;"),
-        ("t:1 --count -o json", "aborted transactions were read too;"),
-        ("t:1 --to 3", "aborted transactions were read too;"),
-        ("t:1 --to 3 -o json", "a load of this export"),
-        ("t:2", "not known to be committed"),
-        ("t:1 --to 1", ""),
-        ("t:1 --grep committed", ""),
-        ("t:1 --grep committed --count", ""),
-        ("t:1 --isolation read_committed", ""),
-    ],
+    ("options", "printed"),
+    [("t:1", "committed"), ("t:1 --count", "1"), ("t:2", ""), ("t:1,2 --isolation read_uncommitted --count", "3")],
 )
-def test_one_warning_names_the_shown_records_that_are_not_committed(consume, options, warning):
-    printed = consume(options).err
-    assert (printed.count("were read too"), warning in printed) == (bool(warning), True)
+def test_only_committed_records_are_read_by_default(consume, options, printed):
+    assert consume(options).out.strip() == printed
 
 
 @pytest.mark.parametrize(

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.records.decoding import UndecodedText
-from logctl.admin.records.search_terms import Unexamined
+from logctl.admin.records.search.reported import ReportedSelection
+from logctl.admin.records.search.terms import Unexamined
 from logctl.admin.records.text import Undecodable
-from logctl.cli.record.decoded import ReportedSelection
 from logctl.client.consuming.consumer import ConsumeOptions, Delivered
 from logctl.common.errors import OperationFailed, PartialFailure
 from logctl.wire.records import Record
@@ -27,10 +27,9 @@ def reported(**options):
 
 def consume(values, *, is_last=False, **options):
     """Read a record per letter; the filter drops '-' and cannot examine '?'. Return the printed letters, the group's
-    position, the offsets that it passed unprinted, and the class of the error."""
+    position, and the class of the error."""
     selection, consumer, error = reported(**options), SimpleNamespace(done={("t", 0): len(values)}), None
     applied = selection.applied_to(ConsumeOptions(), ["t"])
-    assert (applied.prefilter_in is None) == ("group" in options)
     records = [Record(offset, 0, None, letter.encode(), ()) for offset, letter in enumerate(values)]
     event = selection.printable(Delivered("t", 0, list(filter(applied.keep, records))), is_last)
     try:
@@ -38,20 +37,19 @@ def consume(values, *, is_last=False, **options):
         selection.finish()
     except (OperationFailed, PartialFailure) as raised:
         error = type(raised)
-    passed = "".join(one.split("--offsets ")[1].rstrip("`") for one in selection.passed_warnings())
-    return "".join(record.value.decode() for record in event.records), consumer.done["t", 0], passed, error
+    return "".join(record.value.decode() for record in event.records), consumer.done["t", 0], error
 
 
 @pytest.mark.parametrize(
     ("values", "options", "expected"),
     [
-        ("a-b", {}, ("ab", 3, "", None)),
-        ("a?b", {}, ("ab", 3, "", PartialFailure)),
-        ("-a-b", {"group": "g"}, ("ab", 4, "0:0-3", None)),
-        ("a-?b-?", {"group": "g"}, ("a", 2, "0:1-2", OperationFailed)),
-        ("a-?", {"group": "g"}, ("a", 2, "0:1-2", OperationFailed)),
-        ("a?b", {"group": "g", "skips_unreadable": True}, ("ab", 3, "", PartialFailure)),
-        ("a-?", {"group": "g", "is_last": True}, ("a", 3, "", None)),
+        ("a-b", {}, ("ab", 3, None)),
+        ("a?b", {}, ("ab", 3, PartialFailure)),
+        ("-a-b", {"group": "g"}, ("ab", 4, None)),
+        ("a-?b-?", {"group": "g"}, ("a", 2, OperationFailed)),
+        ("a-?", {"group": "g"}, ("a", 2, OperationFailed)),
+        ("a?b", {"group": "g", "skips_unreadable": True}, ("ab", 3, PartialFailure)),
+        ("a-?", {"group": "g", "is_last": True}, ("a", 3, None)),
     ],
 )
 def test_a_group_stops_before_a_record_that_the_filters_cannot_examine(values, options, expected):

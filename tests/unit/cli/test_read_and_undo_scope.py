@@ -5,8 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.contexts.session import SILENT
-from logctl.cli.record import topic_choice
-from logctl.cli.shell.exits import Exit
+from logctl.admin.record_io import topic_choice
 from logctl.client.admin import cluster as cluster_requests
 from logctl.common.errors import OperationFailed
 
@@ -26,18 +25,18 @@ def chosen(monkeypatch, given, denied):
 
 
 @pytest.mark.parametrize(
-    ("given", "denied", "names", "exit_code"),
+    ("given", "denied", "names", "is_partial"),
     [
-        (["*"], [], ["a1", "a2", "b"], None),
-        (["a2", "a*"], [], ["a2", "a1"], None),
-        (["a*"], ["a1"], ["a2"], Exit.PARTIAL),
-        (["b", "a*"], ["a1", "a2"], ["b"], Exit.PARTIAL),
-        (["a*"], ["a1", "a2"], ["a1", "a2"], None),
+        (["*"], [], ["a1", "a2", "b"], False),
+        (["a2", "a*"], [], ["a2", "a1"], False),
+        (["a*"], ["a1"], ["a2"], True),
+        (["b", "a*"], ["a1", "a2"], ["b"], True),
+        (["a*"], ["a1", "a2"], ["a1", "a2"], False),
     ],
 )
-def test_a_read_that_leaves_out_a_denied_topic_is_partial(monkeypatch, given, denied, names, exit_code):
+def test_a_read_that_leaves_out_a_denied_topic_is_partial(monkeypatch, given, denied, names, is_partial):
     topics = chosen(monkeypatch, given, denied)
-    assert (topics.names, topics.exit_code, topics.matches("a1")) == (names, exit_code, "a1" in names)
+    assert (topics.names, topics.is_partial, topics.matches("a1")) == (names, is_partial, "a1" in names)
     assert topics.matches("later") == (given == ["*"])
 
 

@@ -1,6 +1,7 @@
 """What `record consume --share-group` prints of a record, and which records it rejects."""
 
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from support.fakes.fixed_results import fix_results
@@ -8,9 +9,9 @@ from support.fakes.fixed_results import fix_results
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.records.masked_record import MASKED_EXPORT
 from logctl.admin.records.reading import DecodingChoice, RecordReading
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.reported import ReportedSelection
+from logctl.admin.records.search.selection import RecordSelection
 from logctl.cli.record import share_reading
-from logctl.cli.record.decoded import ReportedSelection
 from logctl.cli.shell import output
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record
@@ -27,12 +28,13 @@ def consume(monkeypatch, values, *properties, rejects=False):
     reading = SimpleNamespace(
         run=lambda text_of, head: printed.extend(map(text_of, locked)), interrupts=SimpleNamespace(pending=True)
     )
-    fix_results(monkeypatch, share_reading, ShareReading=reading)
+    fix_results(monkeypatch, share_reading, ShareReading=reading, permit_group_read=Mock())
     monkeypatch.setattr(output, "warn", warnings.append)
     view = RecordReading(ClusterTarget(properties=properties), ConnectionSettings(()), DecodingChoice())
     decoding = ReportedSelection(RecordSelection(view)) if properties else None
-    how = SimpleNamespace(decoding=decoding, is_export=True, head=b"", write=lambda topic, number, one: one[0].value)
-    share_reading.consume_shared(None, SimpleNamespace(rejects_undecodable=rejects), ["t", "u"], None, how)
+    how = SimpleNamespace(is_export=True, head=b"", write=lambda topic, number, one: one[0].value)
+    read = SimpleNamespace(topics=SimpleNamespace(names=["t", "u"]), options=None, decoding=decoding)
+    share_reading.consume_shared(None, SimpleNamespace(group="g", rejects_undecodable=rejects), read, how)
     return printed, warnings
 
 

@@ -8,8 +8,8 @@ import pytest
 from logctl.admin.contexts.session import Session
 from logctl.admin.records import key_placement, single_write
 from logctl.admin.records.browse import BrowsedRecord
-from logctl.admin.records.filters import NO_SCHEMAS
 from logctl.admin.records.placement_rule import KeyLayout
+from logctl.admin.records.search.filters import NO_SCHEMAS
 from logctl.client.deadline import Deadline
 from logctl.client.producing.partitioner import KEY_HASHES, partition_for
 from logctl.tui.records import write_actions

@@ -6,7 +6,7 @@ import pytest
 
 from logctl.admin import runner
 from logctl.admin.acls.rules import Rule
-from logctl.admin.copying.origins import origin_headers
+from logctl.admin.records.origins import origin_headers
 from logctl.common.errors import UsageError
 from logctl.tui.records.range_texts import no_match_text, status_parts
 from logctl.tui.records.record_address import parse_address

@@ -53,7 +53,8 @@ def hinted(result):
 def test_a_copy_continues_at_a_refused_record(logctl, fill, copied, flag):
     fill([Stored(0, None if row == 5 else b"k%d" % row, b"%d" % row) for row in range(10)])
     logctl("config set --topic @-out cleanup.policy=compact -y")
-    logctl(f"{COPY} {flag} -y", 1)
+    logctl(f"{COPY} {flag} -y", 5)
+    logctl(f"{COPY} {flag} --allow records-refused -y", 1)
     logctl("config set --topic @-out cleanup.policy=delete -y")
     logctl(f"{COPY} {flag} -y")
     assert set(copied()) == set(range(10))
@@ -99,51 +100,47 @@ def test_the_records_that_a_group_passes_are_counted_and_can_be_copied_later(log
     assert copied() == list(range(20))
 
 
-@pytest.mark.parametrize(("limit", "passed", "end"), [("", 18, 20), ("-n 1", 3, 3)])
-def test_a_filtered_read_as_a_group_counts_the_records_that_it_passes(logctl, fill, limit, passed, end):
+def test_a_filtered_read_moves_a_group_only_on_request(logctl, fill):
     fill(numbered(20))
-    result = logctl(f"record consume @ --group @ --key key-3 {limit}")
-    assert f"moved past {passed} records" in result.err
-    assert logctl(hinted(result)).out.split() == list(map(str, range(end)))
-
-
-@pytest.mark.parametrize("other", ["", "--group @", "--key key-*"])
-def test_another_command_for_copied_records_is_refused_and_names_the_later_records(logctl, fill, copied, other):
-    fill(numbered(6))
-    logctl(f"{COPY} -y")
-    fill(numbered(2, first=6))
-    preview = logctl(f"{COPY} {other} --dry-run", 5)
-    assert "--allow records-repeated" in preview.err
-    assert "has already copied" in preview.err
-    assert "would get twice" not in logctl(f"{hinted(preview)} -y").err
-    assert copied() == list(range(8))
+    logctl(line := "record consume @ --group @ --key key-3", 5)
+    assert logctl.offsets() == {}
+    assert (logctl(f"{line} --allow records-passed").out.split(), logctl.offsets()[0]) == (["3", "13"], 20)
 
 
 def test_dead_letters_of_a_missing_origin_can_be_sent_later(logctl, fill, copied):
     origins = [f"{logctl.topic}-{name}".encode() for name in ("gone", "out", "gone")]
     fill([Stored(0, None, b"%d" % row, [("kafka_dlt-original-topic", name)]) for row, name in enumerate(origins)])
-    command = re.search(r"back with `logctl (.*?)`", logctl("record copy @ --to-origin --group @ -y", 4).err)[1]
+    logctl("record copy @ --to-origin --group @ -y", 5)
+    logctl("record copy @ --to-origin -y", 4)
     logctl("topic create @-gone")
-    assert "has already copied" not in logctl(f"{command} -y").err
+    logctl("record copy @ --to-origin --group @ -y")
     assert (logctl("record consume @-gone").out.split(), copied()) == (["0", "2"], [1])
 
 
 @pytest.mark.parametrize("last", ["", "--group @", "--search key=key-*", "-n 3 --group @"])
-@pytest.mark.parametrize(
-    "earlier", [["--key key-3"], ["--offsets 0:2-4"], ["--key key-1", "--offsets 0:4-5"], ["--key key-0", "--grep 3"]]
-)
-def test_the_hint_after_partial_copies_brings_each_record_once(logctl, fill, copied, earlier, last):
+@pytest.mark.parametrize("earlier", [["--key key-1", "--offsets 0:1-3"], ["--key key-0", "--grep 3 --allow-repeats"]])
+def test_copies_of_overlapping_parts_bring_each_record_once_from_any_machine(
+    logctl, new_operator, fill, copied, earlier, last
+):
     fill(numbered(6))
     for options in earlier:
-        assert "already copied" not in logctl(f"{COPY} {options} -y").err
+        logctl(f"{COPY} {options} -y")
     count = len(copied())
-    preview = logctl(f"{COPY} {last.removeprefix('-n 3')} --dry-run", 5)
-    assert f"already copied {count} of the records" in preview.err
-    if last.startswith("-n"):
-        logctl(f"{COPY} {last} --skip-copied -y")
-        assert len(copied()) == count + 3
-    logctl(f"{hinted(preview)} -y")
-    assert copied() == list(range(6))
+    new_operator()(f"{COPY} {last} -y".replace("@", logctl.topic))
+    assert len(copied()) == (count + 3 if last.startswith("-n") else 6)
+    fill(numbered(2, first=6))
+    logctl(f"{COPY} -y")
+    assert copied() == list(range(8))
+
+
+def test_copied_records_are_sent_again_only_on_request_or_to_a_new_target(logctl, fill, copied):
+    fill(numbered(2))
+    logctl(f"{COPY} -y")
+    logctl(f"{hinted(logctl(f'{COPY} -y'))} -y")
+    assert copied() == [0, 0, 1, 1]
+    logctl("topic delete @-out -y")
+    logctl(f"{COPY} --create -y")
+    assert copied() == [0, 1]
 
 
 def test_a_loaded_table_loses_the_apostrophes_that_guard_against_formulas(logctl, tmp_path):
@@ -178,19 +175,14 @@ def test_a_pattern_reads_the_topics_that_the_user_may_read(logctl, fill):
 def test_the_rest_after_a_filtered_copy_moves_the_group(logctl, fill, copied):
     fill(numbered(6))
     logctl(f"{COPY} --key key-3 -y")
-    logctl(hinted(logctl(f"{COPY} --group @ --dry-run", 5)) + " -y")
-    fill(numbered(2, first=6))
-    assert "already copied" not in logctl(f"{COPY} --group @ -y").err
-    assert copied() == list(range(8))
+    logctl(f"{COPY} --group @ -y")
+    assert (copied(), logctl.offsets()[0]) == (list(range(6)), 6)
 
 
 def test_a_loaded_dead_letter_warns_of_its_bookkeeping(logctl, fill, tmp_path):
     fill([Stored(0, None, b"1", [("kafka_dlt-original-topic", f"{logctl.topic}-out".encode())])])
     (path := tmp_path / "letter.json").write_text(logctl("record consume @ -o json").out)
     assert "keeps the headers about its failure" in logctl(f"record produce @-out {path} --json").err
-    assert "the uncorrected record stays" in logctl(f"record produce @ {path} --json").err
-    logctl("topic trim @ --to-latest -y")
-    assert "dead letter" not in logctl(f"record produce @ {path} --json").err
 
 
 def test_a_range_of_times_names_the_search_for_older_timestamps_behind_its_end(logctl, fill, copied):
@@ -205,12 +197,12 @@ def test_a_range_of_times_names_the_search_for_older_timestamps_behind_its_end(l
 
 
 @pytest.mark.parametrize("load", ["-k 7 --value new", "--csv {path} --key-column id"])
-def test_a_key_of_text_among_binary_keys_gets_a_warning(logctl, tmp_path, load):
+def test_a_key_of_text_among_binary_keys_is_refused(logctl, tmp_path, load):
     (path := tmp_path / "rows.csv").write_text("id,name\n7,Ann\n")
     logctl("record produce @ -k 7 --key-format long --value old")
     line = f"record produce @ {load.format(path=path)}"
     assert "binary keys" not in logctl(f"{line} --key-format long").err
-    assert "give --key-format long" in logctl(line).err
+    assert "give --key-format long" in logctl(line, 5).err
 
 
 def test_undecodable_records_beyond_the_first_are_only_counted(logctl, fill):
@@ -248,16 +240,17 @@ def test_a_filter_by_value_warns_of_the_later_records_of_a_compacted_topic(logct
 
 
 @pytest.mark.parametrize("earlier", ["", "--offsets 0:2-3"])
-def test_a_redrive_can_leave_out_the_dead_letters_that_a_correction_supersedes(logctl, fill, copied, earlier):
+def test_a_redrive_leaves_out_the_dead_letters_that_a_correction_supersedes(logctl, fill, copied, earlier):
     fill(dead_letters(logctl, "100@7 5@8 10@7"))
     if earlier:
         logctl(f"record copy @ --to-origin {earlier} -y")
-    preview = logctl("record copy @ --to-origin --group @ --skip-copied --dry-run", 5)
-    assert "--allow dead-letters-superseded" in preview.err
-    assert "supersedes 1 record (at 0:0)" in preview.err
-    assert "has no offsets in topic" in preview.out
-    logctl(re.search(r"one of each, run `logctl (.*?)`", preview.err)[1] + " -y")
+    assert logctl.consequences("record copy @ --to-origin")["superseded-left-out"]["fields"] == {"records": 1}
+    logctl("record copy @ --to-origin --group @ -y")
     assert (copied(), logctl.offsets()) == ([5, 10], {0: 3, 1: 0})
+    logctl("record copy @ --to-origin -y")
+    assert copied() == [5, 10]
+    logctl("record copy @ --to-origin --no-skip-superseded -y")
+    assert copied() == [5, 10, 100]
     logctl(f"{COPY} --skip-superseded -y", 2)
 
 
@@ -270,27 +263,16 @@ def test_a_key_rules_out_the_undecodable_records_of_other_keys(logctl, fill):
 @pytest.mark.parametrize(
     ("values", "options", "sent"),
     [
-        ("1@7 1@9 2@7 2@9", "--from 1", [2]),
-        ("1@7 1@9 2@7", "--from 1", [2]),
+        ("1@7 2@9 3@7 4@9", "", [3, 4]),
+        ("1@7 2@9 3@7", "-n 1", [2]),
         ("1@7 1@9", "", [1, 1]),
-        ("1@7 2@7 2@9", "--from 2", [2]),
         ("1@7 2@7", "--grep 1", []),
     ],
 )
-def test_a_correction_supersedes_every_failure_of_its_original(logctl, fill, copied, values, options, sent):
+def test_only_the_last_dead_letter_of_an_original_goes_back(logctl, fill, copied, values, options, sent):
     fill(dead_letters(logctl, values))
-    logctl(f"record copy @ --to-origin {options} --skip-superseded -y")
+    logctl(f"record copy @ --to-origin {options} -y")
     assert copied() == sent
-
-
-@pytest.mark.parametrize("first", ["--group @", "--offsets 0:0-1"])
-@pytest.mark.parametrize(("loaded", "sent"), [("1@2 3@7", [1, 3]), ("4@2", [1, 2, 4])])
-def test_a_dead_letter_that_has_gone_back_is_recognised_in_a_loaded_export(logctl, fill, copied, first, loaded, sent):
-    fill(dead_letters(logctl, "1@2"))
-    logctl(f"record copy @ --to-origin {first} -y")
-    fill(dead_letters(logctl, f"2@7 {loaded}"))
-    done = logctl("record copy @ --to-origin --group @ --skip-superseded --skip-copied -y")
-    assert (copied(), "may process both" in done.err) == (sent, 4 in sent)
 
 
 def test_a_record_that_has_failed_again_after_its_return_goes_back_once(logctl, fill, copied):
@@ -298,7 +280,7 @@ def test_a_record_that_has_failed_again_after_its_return_goes_back_once(logctl, 
     fill(dead_letters(logctl, "1@0"))
     logctl("record copy @ --to-origin -y")
     fill(dead_letters(logctl, "1@1"))
-    assert "supersedes 1 record (at 0:0)" in logctl("record copy @ --to-origin --skip-superseded -y").err
+    logctl("record copy @ --to-origin -y")
     assert copied() == [1, 1, 1]
 
 
@@ -313,32 +295,30 @@ def dead_letters(logctl, words):
 
 
 @pytest.mark.parametrize("resume", [f"{COPY} -y", "audit resume {plan_id} -y"])
-@pytest.mark.parametrize("meanwhile", ["--grep 1[89]", ""])
+@pytest.mark.parametrize("meanwhile", ["--grep 1[89]", "--from 0"])
 def test_a_continued_copy_leaves_out_what_was_copied_meanwhile(logctl, interrupt, copied, resume, meanwhile):
     interrupt(f"{COPY} -y")
     plan_id = logctl.plan_id
     before = copied()
-    logctl(f"{COPY} {meanwhile} --skip-copied -y")
+    logctl(f"{COPY} {meanwhile} -y")
     assert len(copied()) > len(before)
-    assert "copied meanwhile" in logctl(resume.format(plan_id=plan_id)).err
+    logctl(resume.format(plan_id=plan_id))
     assert copied() == list(range(20))
 
 
-@pytest.mark.parametrize("options", ["", "--skip-superseded"])
-def test_a_continued_redrive_warns_of_a_correction_that_was_loaded_meanwhile(
-    logctl, fill, copied, monkeypatch, options
-):
+def test_a_continued_redrive_leaves_out_what_was_corrected_meanwhile(logctl, fill, copied, monkeypatch):
     def interrupted_store(*given):
         raise KeyboardInterrupt
 
     fill(dead_letters(logctl, "1@7 2@8"))
-    line = f"record copy @ --to-origin --group @ {options}"
+    line = "record copy @ --to-origin --group @"
     with monkeypatch.context() as patched:
         patched.setattr(run._CopyRun, "_store", interrupted_store)
         logctl(f"{line} -y", 130)
     fill(dead_letters(logctl, "3@8"))
-    preview = logctl(f"{line} --dry-run", 5)
-    logctl(re.search(r"one of each, run `logctl (.*?)`", " ".join((preview.out + preview.err).split()))[1] + " -y")
+    logctl(f"{line} -y")
+    assert copied() == [1]
+    logctl(f"{line} -y")
     assert copied() == [1, 3]
 
 
@@ -346,7 +326,7 @@ def test_a_dead_letter_that_a_filter_has_left_out_has_not_gone_back(logctl, fill
     fill(dead_letters(logctl, "1@1 2@2 3@3"))
     logctl("record copy @ --to-origin --group @ --grep 1 --allow records-passed -y")
     fill(dead_letters(logctl, "4@2 3@3"))
-    assert "gone back" not in logctl("record copy @ --to-origin --group @ --skip-superseded -y").err
+    logctl("record copy @ --to-origin --group @ -y")
     assert copied() == [1, 3, 4]
 
 
@@ -359,8 +339,8 @@ def test_the_newest_records_may_all_lie_in_one_partition(logctl, fill):
 def test_a_record_that_a_copy_has_skipped_does_not_count_as_copied(logctl, fill, copied):
     fill([Stored(0, None if row == 1 else b"k%d" % row, b"%d" % row) for row in range(3)])
     logctl("config set --topic @-out cleanup.policy=compact -y")
-    logctl(f"{COPY} -y", 1)
+    logctl(f"{COPY} --allow records-refused -y", 1)
     logctl(f"{COPY} --skip-record 0:1 -y")
     logctl("config set --topic @-out cleanup.policy=delete -y")
-    logctl(f"{COPY} --offsets 0:0-3 --skip-copied -y")
+    logctl(f"{COPY} --offsets 0:0-3 -y")
     assert copied() == [0, 1, 2]

@@ -133,15 +133,6 @@ def test_a_group_moves_although_no_record_matches_and_names_the_opposite_copy(lo
     assert "cannot go back" not in done.err
 
 
-def test_the_same_command_after_a_skipped_record_is_refused_and_names_that_record(logctl, fill):
-    fill([Stored(0, None, b"0"), Stored(0, b"k", b"1")])
-    logctl("config set --topic @-out cleanup.policy=compact -y")
-    [skip] = commands_in(logctl(f"{COPY} -y", 1).err)
-    logctl(f"{skip} -y")
-    refusal = logctl.run(f"{COPY} -y".replace("@", logctl.topic))
-    assert (refusal.code != 0, "--offsets 0:0-1" in refusal.err, logctl.writes) == (True, True, [])
-
-
 @pytest.mark.parametrize(
     ("options", "names"),
     [("--drop-header own", set()), ("--set-header new=1", {"own", "new"})],
@@ -157,8 +148,8 @@ def test_each_option_for_headers_has_its_effect_alone(logctl, fill, options, nam
 
 def test_only_a_missing_origin_gets_a_command_for_later(logctl, fill):
     fill([letter(f"{logctl.topic}-out"), letter(f"{logctl.topic}-gone"), letter(logctl.topic)])
-    warnings = logctl.plan(f"{REDRIVE} --group @")["warnings"]
-    [passed] = [one for one in warnings if "moves past" in one]
+    warnings = logctl.plan(f"{REDRIVE} --group @ --allow dead-letters-passed")["warnings"]
+    [passed] = [one for one in warnings if "move past" in one]
     _, resend = commands_in(passed)
     assert f"__connect.errors.topic={logctl.topic}-gone" in resend
     assert "partition 0, offset 1" in str(warnings)

@@ -1,4 +1,4 @@
-"""`record produce` stores the bytes that its options ask for, and warns of an input that it probably misreads."""
+"""`record produce` stores the bytes that its options ask for, and writes nothing of a load that would do harm."""
 
 import csv
 import io
@@ -139,27 +139,50 @@ def test_options_without_effect_get_a_warning_or_are_refused(logctl, load):
     assert len(stored(logctl)) == 4
 
 
-def test_an_export_or_a_table_that_is_read_as_plain_lines_gets_a_warning(load):
-    assert "give --json" in load("@", EXPORT % 1)
-    assert "looks like" not in load("@", b'{"topic":"old"}\n')
-    assert "looks like CSV" in load("@ --key-separator ,", b'"a",1\n')
-    assert "looks like" not in load("@ --key-separator ,", b'a,"1",2\n')
-    assert "looks like" not in load("@ --key-separator :", b'"a":1\n')
+@pytest.mark.parametrize(
+    ("options", "data", "kind"),
+    [
+        ("@", EXPORT % 1, "wrong-format"),
+        ("@", b"topic;partition;offset;timestamp;key;value\n", "wrong-format"),
+        ("@ --key-separator ,", b'"a",1\n', "wrong-format"),
+        ("@ --json", EXPORT % 1000, "copies-expire"),
+        ("@ --json", b'{"value":"a"}\n' * 9999 + b'{"value":"***","masked":true}\n', "masked-values"),
+        ("@ -X logctl.mask=value:$.pin", b'{"pin":"***"}\n', "masked-values"),
+        ("@-mistyped", b"a\n", "topic-missing"),
+    ],
+    ids=range(7),
+)
+def test_a_harmful_load_writes_nothing_unless_its_kind_is_allowed(logctl, load, options, data, kind):
+    assert f"--allow {kind}" in load(options, data, 5)
+    assert (stored(logctl), logctl("topic list @* -o name").out.split()) == ([], [logctl.topic])
+    load(f"{options} --allow {kind}", data)
 
 
-def test_only_an_export_into_a_compacted_topic_with_records_is_said_to_replace_values(logctl, load):
-    write(logctl.bootstrap, logctl.topic, [Stored(0, b"a", b"new")])
+@pytest.mark.parametrize(
+    ("options", "data"),
+    [
+        ("", b'{"topic":"old"}\n'),
+        ("", b"***\n"),
+        ("--key-separator ,", b'a,"1",2\n'),
+        ("--key-separator :", b'"a":1\n'),
+        ("--key-separator '\t'", b'"a"\t1\n'),
+        ("--json --as-new", EXPORT % 1000),
+    ],
+)
+def test_a_harmless_load_is_written(logctl, load, options, data):
+    load(f"@ {options}", data)
+    assert len(stored(logctl)) == 1
+
+
+@pytest.mark.parametrize("options", ["", "--as-new"])
+@pytest.mark.parametrize(("present", "code"), [(b"new", 5), (None, 5), (b"old", 0)])
+def test_an_export_replaces_no_newer_value_or_tombstone(logctl, load, options, present, code):
+    write(logctl.bootstrap, logctl.topic, [Stored(0, b"a", present), Stored(0, b"b", b"new")])
     logctl("config set --topic @ cleanup.policy=compact -y")
-    assert "newer record in the topic for at least 1 key" in load("@ --json", EXPORT % 1000)
-    assert "replace" in load("@ --json", b'{"partition":0,"key":"a","value":"v"}\n')
-    assert "replace" in load("@ --json", b'{"timestamp":0,"key":"a","value":"v"}\n')
-    assert "replace" not in load("@ --json", b'{"key":"a","value":"v"}\n{"partition":0,"key":"a","value":null}\n')
-    assert "replace" not in load("@ -k a --timestamp 1h --value v", b"")
-
-
-def test_old_timestamps_are_said_to_expire_unless_the_records_are_loaded_as_new(logctl, load):
-    assert "retention" in load("@ --json", EXPORT % 1000)
-    assert "retention" not in load("@ --json --as-new", EXPORT % 1000)
+    assert ("--allow newer-values-replaced" in load(f"@ --json {options}", EXPORT % 1000, code)) == bool(code)
+    load("@ --json", (EXPORT % 1000).replace(b'"a"', b'"c"'))
+    load("@ --json", b'{"key":"b","value":"v"}\n')
+    load("@ -k b --timestamp 1h --value v", b"")
 
 
 def test_the_key_column_of_a_table_gets_the_topics_format_for_keys(logctl, load):
@@ -172,4 +195,4 @@ def test_an_export_in_csv_warns_if_it_has_records_of_several_topics(logctl, new_
     other = new_operator()
     logctl.write("a")
     other.write("b")
-    assert other.topic in load("@:1 --csv", logctl(f"record consume @ {other.topic} -o csv").data)
+    assert other.topic in load("@:1 --csv --as-new", logctl(f"record consume @ {other.topic} -o csv").data)

@@ -11,9 +11,9 @@ from kafka.partitioner import murmur2
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.copying import chunks
 from logctl.admin.copying.chunks import ChunkMaker
-from logctl.admin.copying.origins import origin_headers
+from logctl.admin.records.origins import origin_headers
 from logctl.admin.records.reading import RecordReading
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.selection import RecordSelection
 from logctl.client.consuming.span_reader import Portion
 from logctl.client.producing.partitioner import KEY_HASHES, partition_for
 from logctl.wire.murmur_rows import murmur2_at

@@ -2,16 +2,18 @@
 
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
-from logctl.admin.copying import consequences, operation, run
+from logctl.admin.copying import consequences, run
 from logctl.admin.copying.arguments import copy_decoding, with_offsets
 from logctl.admin.copying.chunks import ChunkMaker
+from logctl.admin.copying.ledger import LeftOut
 from logctl.admin.copying.operation import CopyRecords
 from logctl.admin.copying.progress import CopyProgress
 from logctl.admin.copying.rewriting import record_rewriter
-from logctl.admin.records.search_terms import Unexamined
+from logctl.admin.records.search.terms import Unexamined
 from logctl.client.consuming.span_reader import Portion
 from logctl.common.errors import UsageError
 from logctl.wire.record_list import read_records
@@ -31,11 +33,11 @@ def keep(record):
     return record.value != b"-"
 
 
-def copied(values, repeats=None, **parts):
+def copied(values, left_out=(), **parts):
     """Copy a record per letter; the filter drops '-' and cannot examine '?'. Return the copied letters, the offsets
     that were not examined, and the offset that was reached."""
     selection = SimpleNamespace(keep=keep, is_plain=lambda _: True, prefilter_in=lambda _: None)
-    earlier = repeats and SimpleNamespace(plans_by_offset=lambda *_: repeats)
+    earlier = LeftOut().with_places(left_out)
     maker = ChunkMaker(COPY | parts, selection, {}, SimpleNamespace(window_bytes=1 << 20), earlier)
     batch = memoryview(build_batch([NewRecord(None, letter.encode()) for letter in values]))
     letters, unexamined = "", []
@@ -54,8 +56,7 @@ def copied(values, repeats=None, **parts):
         ("a-?b?", {}, ("a", [], 2)),
         ("?a", {}, ("", [], 0)),
         ("a-?b?", {"skips_unreadable": True}, ("ab", [2, 4], 5)),
-        ("-abc", {"repeats": {2: "plan"}}, ("ac", [], 4)),
-        ("-abc", {"superseded": [[1, 1], [0, 2]]}, ("bc", [], 4)),
+        ("-abc", {"left_out": [[1, 1], [0, 2]]}, ("bc", [], 4)),
     ],
 )
 def test_a_copy_passes_a_matching_or_unexamined_record_only_on_request(values, options, expected):
@@ -65,7 +66,7 @@ def test_a_copy_passes_a_matching_or_unexamined_record_only_on_request(values, o
 def test_unexamined_records_count_once_they_are_committed_and_fail_the_copy(monkeypatch):
     monkeypatch.setattr(run, "read_progress", lambda _: CopyProgress())
     monkeypatch.setattr(run, "save_progress", lambda *_: None)
-    copy_run = run._CopyRun(SimpleNamespace(deadline=None, allowed=set()), None, COPY)
+    copy_run = run._CopyRun(SimpleNamespace(deadline=None, timeout_s=1, allowed=set()), Mock(), COPY)
     assert not list(copy_run._remains())
     copy_run._unexamined = [(1, offset, "unreadable") for offset in (3, 4, 5)]
     copy_run._store({1: 5})
@@ -88,7 +89,6 @@ def test_headers_are_dropped_and_set_before_the_origin_is_added():
     [
         ({"target": None, "keeps_bookkeeping": True}, {"target": "t"}),
         ({"target": None, "skips_superseded": True}, {"target": "t"}),
-        ({"target": None, "skips_superseded": True}, {"at_most": 1}),
         ({"dropped_headers": ("a",)}, {"dropped_headers": ("a", "")}),
         ({"set_headers": ("a=",)}, {"set_headers": ("a",)}),
         ({"set_headers": ("a=1",)}, {"set_headers": ("=1",)}),
@@ -114,18 +114,17 @@ def test_only_a_command_that_copies_the_same_records_continues_an_unfinished_cop
     ("fields", "earlier", "is_read"),
     [
         ({}, [], False),
-        ({}, ["plan"], True),
+        ({}, [[0, 1]], True),
         ({"group": "g"}, [], True),
         ({"at_most": 1}, [], True),
         ({"target": None}, [], True),
     ],
 )
-def test_a_plan_that_depends_on_an_unexamined_record_is_refused(monkeypatch, fields, earlier, is_read):
-    monkeypatch.setattr(operation, "record_selection", lambda *_: "filters")
-    monkeypatch.setattr(operation, "CopiedRecords", lambda *_: None)
+def test_a_plan_that_depends_on_an_unexamined_record_is_refused(fields, earlier, is_read):
     selection = SimpleNamespace(unexamined="", scan=lambda *_, **__: setattr(selection, "unexamined", "offset 1"))
+    selection.spans = [[0, 0, 9]]
     command = COMMAND._replace(**fields, given={"source": "s", "target": "t"})
-    command._scanned(None, selection, 0, earlier)
+    command._scan(selection, "filters", LeftOut().with_places(earlier))
     found = command._filter_warnings(SimpleNamespace(target=None), selection, None)
     assert [(entry.kind, entry.refuses) for entry in found] == [("records-unreadable", True)] * is_read
 

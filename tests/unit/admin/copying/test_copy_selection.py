@@ -8,22 +8,22 @@ from support.fakes.fixed_results import commands_in, fix_results, offline_sessio
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.copying import selection as selections
-from logctl.admin.copying.origins import MissingParts, origin_of, original_of
+from logctl.admin.copying.ledger import LeftOut
+from logctl.admin.records.origins import MissingParts, origin_of, original_of
 from logctl.admin.records.reading import RecordReading
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.selection import RecordSelection
 from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.positions import Range
 from logctl.wire.records import Record
 
-NOTHING_COPIED = SimpleNamespace(plans_by_offset=lambda *_: {})
 VALUES = {"m": b'{"a":"wanted"}', "-": b'{"a":"other"}', "?": b"\xff"}
 
 
 def scanned(monkeypatch, records, search=None, at_most=None, finds_origins=False):
     """Scan one partition, which is read in batches of three records."""
     place, end = ("t", 0), len(records)
-    reader = Mock(starts=lambda: {place: (0, end)})
-    fix_results(monkeypatch, selections, BatchReader=reader, ranges={place: Range(0, end)}, original_writers={})
+    reader = Mock(starts=lambda: {place: (0, end)}, ended_by={})
+    fix_results(monkeypatch, selections, BatchReader=reader, ranges={place: Range(0, end)})
     monkeypatch.setattr(selections, "committed_reader", lambda session, topic, spans: spans[0])
     monkeypatch.setattr(
         selections, "batch_records", lambda span: [(0, records[at : at + 3]) for at in range(span[1], span[2], 3)]
@@ -31,7 +31,7 @@ def scanned(monkeypatch, records, search=None, at_most=None, finds_origins=False
     found = selections.CopySelection(offline_session(), "t", ConsumeOptions(), None)
     reading = RecordReading(ClusterTarget(properties=("logctl.mask=value:$.pin",)), ConnectionSettings(()))
     selection = search and RecordSelection(reading, search=search)
-    found.scan(selection, at_most, NOTHING_COPIED, finds_origins=finds_origins, skips_copied=False)
+    found.scan(selection, at_most, LeftOut(), finds_origins=finds_origins)
     return found
 
 

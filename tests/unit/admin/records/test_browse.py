@@ -12,7 +12,7 @@ from logctl.admin.records.browse import CUT_BYTES, TopicScan, at_position, follo
 from logctl.admin.records.document_formats import document_bytes
 from logctl.admin.records.masked_record import MaskedRecord
 from logctl.admin.records.reading import DecodingChoice, RecordReading
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.selection import RecordSelection
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.positions import BEGINNING, END, Range, parse_position
@@ -191,14 +191,6 @@ def test_a_search_counts_the_records_that_it_cannot_examine_and_names_the_first(
     scan = scan._replace(partition=0, selection=RecordSelection(reading, search="a1"))
     progress = last(at_position(scan, BEGINNING)).progress
     assert (progress.matched, progress.unexamined, "0@0" in progress.reason) == (0, 200, True)
-
-
-@pytest.mark.parametrize(("search", "notices"), [("b19", 0), ("lost", 1)])
-def test_a_page_has_one_notice_if_it_lists_aborted_records(scan, logs, monkeypatch, search, notices):
-    monkeypatch.setattr(browse, "_SEARCHED_OFFSETS", 20)
-    logs.partitions[1].add(b"lost", producer_id=1, transactional=True)
-    logs.partitions[1].end_transaction(1, commit=False)
-    assert len(last(at_position(searching(scan, search), END)).notices) == notices
 
 
 def test_a_page_ends_at_its_limit_of_bytes_and_cuts_the_records_beyond(scan, monkeypatch):

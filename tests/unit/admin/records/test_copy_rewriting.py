@@ -4,8 +4,8 @@ Stream 4.3.0, SmallRye Reactive Messaging 4.28.0, Connect 4.3.1 and Kafka Stream
 import pytest
 
 from logctl.admin.catalogue import record as commands
-from logctl.admin.copying.origins import NO_HEADER, MissingParts, origin_headers, origin_of, restored
 from logctl.admin.copying.rewriting import changes_records, record_rewriter
+from logctl.admin.records.origins import NO_HEADER, MissingParts, origin_headers, origin_of, restored
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from logctl.admin.records.decoding import PayloadDecoder
-from logctl.admin.records.fast_search import no_records, prefilter
-from logctl.admin.records.filters import Filters
 from logctl.admin.records.record_fields import parse_field
 from logctl.admin.records.schemas import RecordSchemas
-from logctl.admin.records.search import RecordSearch, parse_search
-from logctl.admin.records.search_terms import (
+from logctl.admin.records.search.fast_search import no_records, prefilter
+from logctl.admin.records.search.filters import Filters
+from logctl.admin.records.search.matching import RecordSearch, parse_search
+from logctl.admin.records.search.terms import (
     AllOf,
     AnyOf,
     FieldTerm,

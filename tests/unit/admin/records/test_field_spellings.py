@@ -3,8 +3,8 @@
 import pytest
 
 from logctl.admin.records.decoding import PayloadDecoder
-from logctl.admin.records.missing_fields import FieldSample
-from logctl.admin.records.search import parse_search
+from logctl.admin.records.search.matching import parse_search
+from logctl.admin.records.search.missing_fields import FieldSample
 from logctl.wire.records import Record
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.admin.records.foreign_dumps import from_kcat, is_of_kcat
+from logctl.admin.records.loading.foreign_dumps import from_kcat, is_of_kcat
 from logctl.admin.records.text import Forms, Undecodable
 from logctl.admin.records.topic_formats import TopicFormat, formats_of
 from logctl.common.errors import UsageError

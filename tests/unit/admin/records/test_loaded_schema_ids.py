@@ -4,13 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.contexts.session import FrontEnd
-from logctl.admin.records import loaded_ids, record_view, schema_evidence
+from logctl.admin.records import record_view
 from logctl.admin.records.encoding import EncodingStyle, PartEncoder, PayloadEncoder, SchemaChoice
+from logctl.admin.records.loading import loaded_ids, schema_evidence
 from logctl.admin.records.registry_look_up import look_up
 from logctl.admin.records.schemas import compile_codec
 from logctl.admin.records.text import DecodedJson, SchemaMisfit
-from logctl.common.errors import Unreachable, UsageError
+from logctl.common.errors import Unreachable
 from logctl.schemas.registry_client import SchemaSource
 from logctl.wire.records import NewRecord
 
@@ -21,8 +21,8 @@ def framed(schema_id, payload=b"\x02a"):
     return b"\0" + schema_id.to_bytes(4) + payload
 
 
-def findings(monkeypatch, values, subjects, *, decoded=(), obstacle=""):
-    """Load values of topic `old` into topic `t`, and return the numbers of warnings and of notes."""
+def findings(monkeypatch, values, subjects, *, obstacle=""):
+    """Load values of topic `old` into topic `t`, and return the numbers of refusals and of other findings."""
     registry = SimpleNamespace(
         versions=subjects.get,
         schema=SCHEMAS.get,
@@ -30,12 +30,10 @@ def findings(monkeypatch, values, subjects, *, decoded=(), obstacle=""):
     )
     monkeypatch.setattr(record_view, "find_registry", lambda _: None)
     monkeypatch.setattr(loaded_ids, "look_up", lambda _, ask, __: (None if obstacle else ask(registry), obstacle))
-    warnings, notes = [], []
-    session = SimpleNamespace(front_end=FrontEnd(warn=warnings.append), renewed=lambda: session, _replace=dict)
-    ids = loaded_ids.LoadedIds(session, "t", ["key", "value"], notes.append)
-    for value in values:
-        ids.check(NewRecord(None, value), "old", decoded, 1)
-    return len(warnings), len(notes)
+    session = SimpleNamespace(renewed=lambda: session, _replace=dict)
+    ids = loaded_ids.LoadedIds(session, "t", ["key", "value"])
+    refusing = [found.refuses for value in values for found in ids.check(NewRecord(None, value), "old")]
+    return refusing.count(True), refusing.count(False)
 
 
 @pytest.mark.parametrize(
@@ -55,14 +53,8 @@ def findings(monkeypatch, values, subjects, *, decoded=(), obstacle=""):
         (framed(1 << 24), {}, 0),
     ],
 )
-def test_a_foreign_id_warns_once_unless_the_bytes_may_be_a_number(monkeypatch, value, subjects, warnings):
+def test_a_foreign_id_is_refused_once_unless_the_bytes_may_be_a_number(monkeypatch, value, subjects, warnings):
     assert findings(monkeypatch, [value, value], subjects) == (warnings, 0)
-
-
-def test_a_foreign_id_of_a_decoded_part_stops_the_load(monkeypatch):
-    assert findings(monkeypatch, [framed(9)], {}, decoded=["key"]) == (1, 0)
-    with pytest.raises(UsageError):
-        findings(monkeypatch, [framed(9)], {}, decoded=["value"])
 
 
 def test_ids_that_were_not_checked_get_one_note(monkeypatch):
@@ -90,14 +82,13 @@ def test_a_look_up_returns_a_failure_as_its_reason_and_closes_the_service():
         ([framed(1, b"abc")], False, False),
         ([None], True, True),
         ([], False, False),
-        (None, True, False),
+        (None, True, True),
     ],
 )
 def test_recent_values_or_else_a_subject_show_that_a_topic_needs_ids(monkeypatch, values, has_subject, warns):
     sample = values and [(0, NewRecord(None, value)) for value in values]
-    monkeypatch.setattr(schema_evidence, "newest_records", lambda *_: sample)
     monkeypatch.setattr(schema_evidence, "_has_subject", lambda *_: has_subject)
-    assert bool(schema_evidence.missing_id_warning(SimpleNamespace(cluster=None), "t")) is warns
+    assert len([*schema_evidence.missing_id_consequence(None, SimpleNamespace(topic="t", sample=sample))]) == warns
 
 
 def encoder(part, notes, **choice):

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.records import key_placement, single_write
+from logctl.admin.records.loading import checks
 from logctl.admin.records.placement_rule import (
     KeyLayout,
     PartitionerChoice,
@@ -84,30 +85,11 @@ def test_a_copy_keeps_the_order_of_keys_and_dead_letters_keep_their_partitions(m
         (b"42", [bytes(6)], "--encode-key"),
         (b"42", [bytes(8), b"text"], ""),
         (b"42", [], ""),
-        (bytes(8), [bytes(8)], ""),
     ],
 )
 def test_a_key_of_text_among_binary_keys_is_reported(key, present, advice):
-    warning = key_placement.text_key_warning("t", key, [(own, 0) for own in present])
-    assert advice in warning if advice else not warning
-
-
-@pytest.mark.parametrize(
-    ("policy", "present", "expected"),
-    [
-        ("delete", [(b"new", 6)], (False, False)),
-        ("compact", [], (False, False)),
-        ("compact,delete", [(b"new", 6)], (True, True)),
-        ("compact", [(b"new", 5)], (True, False)),
-        ("compact", [(b"new", 6), (b"old", 7)], (True, False)),
-    ],
-)
-def test_a_load_into_a_filled_compacted_topic_warns_and_counts_newer_values(monkeypatch, policy, present, expected):
-    sample = [(0, NewRecord(b"k", value, (), time_ms)) for value, time_ms in present]
-    monkeypatch.setattr(key_placement, "topic_configs", lambda *_: ({"t": [SimpleNamespace(value=policy)]}, {}))
-    monkeypatch.setattr(key_placement, "newest_records", lambda *_: sample)
-    warning = key_placement.replacement_warning(None, "t", [NewRecord(b"k", b"old", (), 5)])
-    assert (bool(warning), "1 key" in warning) == expected
+    target = SimpleNamespace(topic="t", sampled_keys=lambda: [(own, 0) for own in present])
+    assert [advice in found.advice for found in checks._text_key_consequence(target, key)] == [True] * bool(advice)
 
 
 def placed(monkeypatch, value, partition, holders, target=CRC):
@@ -163,13 +145,6 @@ def test_a_record_without_a_key_is_left_to_the_configured_partitioner(monkeypatc
         "",
         expected,
     )
-
-
-def test_a_loaded_key_that_the_topic_lacks_has_no_newer_record(monkeypatch):
-    monkeypatch.setattr(key_placement, "topic_configs", lambda *_: ({"t": [SimpleNamespace(value="compact")]}, {}))
-    monkeypatch.setattr(key_placement, "newest_records", lambda *_: [(0, NewRecord(b"k", b"new", (), 6))])
-    loaded = [NewRecord(key, b"old", (), 0) for key in (b"k", b"other")]
-    assert "1 key" in key_placement.replacement_warning(None, "t", loaded)
 
 
 def test_an_export_that_another_hash_has_placed_is_placed_again_by_the_targets_hash():

@@ -11,11 +11,11 @@ from logctl.admin.contexts.service_kinds import LocalServiceDown
 from logctl.admin.contexts.session import FrontEnd
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.records import reading as readings
-from logctl.admin.records.filters import Filters
 from logctl.admin.records.reading import DecodingChoice, RecordReading
 from logctl.admin.records.schemas import RecordSchemas, compile_codec
-from logctl.admin.records.search_terms import Unexamined
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.filters import Filters
+from logctl.admin.records.search.selection import RecordSelection
+from logctl.admin.records.search.terms import Unexamined
 from logctl.admin.records.text import Undecodable
 from logctl.common.errors import Unreachable
 from logctl.schemas.registry_client import SchemaSource

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.records.filters import Filters
+from logctl.admin.records.search.filters import Filters
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 

@@ -8,17 +8,17 @@ import json
 import random
 from decimal import Decimal
 from typing import Any
-from unittest import mock
 
 import pytest
 
+from logctl.admin.contexts.session import FrontEnd
 from logctl.admin.records import text
 from logctl.admin.records.csv_export import as_csv, title_line
-from logctl.admin.records.csv_header import HeaderOptions
-from logctl.admin.records.csv_loading import CsvOptions
+from logctl.admin.records.loading.csv_header import HeaderOptions
+from logctl.admin.records.loading.csv_input import CsvFile
+from logctl.admin.records.loading.csv_loading import CsvOptions
+from logctl.admin.records.loading.json_lines import parse_document, parse_json, record_of
 from logctl.admin.records.masked_record import MaskedRecord
-from logctl.cli.record.csv_input import CsvFile
-from logctl.cli.shell import output
 from logctl.common.errors import UsageError
 from logctl.wire.records import NewRecord, Record
 
@@ -30,10 +30,9 @@ def load(data: bytes, step: int = 1 << 20, warnings: list[str] | None = None, **
     """Return the records of a regular file that is read in pieces of `step` bytes."""
     pieces = [*(data[at : at + step] for at in range(0, len(data), step)), b""]
     warn = ([] if warnings is None else warnings).append
-    with mock.patch.object(output, "warn", lambda sentence: warn(sentence.removeprefix("file: "))):
-        file = CsvFile("file", CsvOptions(**options))
-        file.settle_numbers(pieces)
-        return [parsed for parsed, _ in file.records(pieces, is_pipe=False)]
+    file = CsvFile("file", CsvOptions(**options), FrontEnd(warn=lambda text: warn(text.removeprefix("file: "))))
+    file.settle_numbers(pieces)
+    return [parsed for parsed, _ in file.records(pieces, is_pipe=False)]
 
 
 def values(data: bytes, **options: Any) -> list[Any]:
@@ -206,7 +205,7 @@ def test_an_ordinary_header_row_is_not_refused(table: str) -> None:
 
 def test_a_row_of_a_pipe_becomes_a_record_before_the_next_piece_is_awaited() -> None:
     pieces = iter([b"a,b\n", b'1,"x\n', b'y"\n', b"2,z\rrest", b"unread"])
-    records = CsvFile("stdin", CsvOptions(json_columns=("a",))).records(pieces, is_pipe=True)
+    records = CsvFile("stdin", CsvOptions(json_columns=("a",)), FrontEnd()).records(pieces, is_pipe=True)
     assert [next(records)[1], next(records)[1], *pieces] == [2, 4, b"unread"]
 
 
@@ -257,14 +256,14 @@ def test_a_line_of_kcat_keeps_binary_data_and_nulls() -> None:
         b'{"topic":"t","partition":1,"offset":0,"tstype":"create","ts":5,"broker":1,'
         b'"headers":["a","\xfe","a",null,"b",""],"key":"\xff\\u0000\xc3\xa9","payload":null}'
     )
-    assert text.parse_json(line, 1) == ((b"\xff\0\xc3\xa9", None, (("a", b"\xfe"), ("a", None), ("b", b"")), 5), 1)
+    assert parse_json(line, 1) == ((b"\xff\0\xc3\xa9", None, (("a", b"\xfe"), ("a", None), ("b", b"")), 5), 1)
     with pytest.raises(UsageError, match="line 1: kcat could not decode the payload"):
-        text.parse_json(line[:-1] + b',"payload_error":"no schema"}', 1)
+        parse_json(line[:-1] + b',"payload_error":"no schema"}', 1)
 
 
 def test_the_dump_of_another_tool_gets_a_conversion() -> None:
     with pytest.raises(UsageError) as caught:
-        text.parse_json(b'{"key": "k", "content": "v", "timestampType": "CREATE_TIME"}', 1)
+        parse_json(b'{"key": "k", "content": "v", "timestampType": "CREATE_TIME"}', 1)
     assert "jq -c '{key: .key, value: .content}' FILE" in caught.value.hint
 
 
@@ -342,7 +341,7 @@ def test_a_decoded_string_of_a_format_is_loaded_as_its_stored_bytes(form: str, s
 
 def test_a_document_that_is_only_for_display_is_not_loaded() -> None:
     with pytest.raises(UsageError, match="for display"):
-        text.record_of({"value": {"a": "/w=="}, "value_encoding": "display"}, 1, ())
+        record_of({"value": {"a": "/w=="}, "value_encoding": "display"}, 1, ())
 
 
 @pytest.mark.parametrize(
@@ -350,7 +349,7 @@ def test_a_document_that_is_only_for_display_is_not_loaded() -> None:
 )
 def test_only_plain_text_is_parsed_for_a_schema(item: dict[str, Any]) -> None:
     parsed = dict(item)
-    text.parse_document(parsed, "value", 1)
+    parse_document(parsed, "value", 1)
     assert parsed == item
 
 

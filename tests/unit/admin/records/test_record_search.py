@@ -12,7 +12,7 @@ from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.json_layout import indented, json_lines, paths_of
 from logctl.admin.records.json_path import parse_path
 from logctl.admin.records.masks import parse_masks
-from logctl.admin.records.search import exact_term, parse_search
+from logctl.admin.records.search.matching import exact_term, parse_search
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 

@@ -11,17 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from logctl.admin.listings.units import iso_time
-from logctl.admin.records.text import (
-    Forms,
-    LineFormat,
-    as_json,
-    in_form,
-    one_by_one,
-    parse_json,
-    template,
-    unescape,
-    values,
-)
+from logctl.admin.records.loading.json_lines import parse_json
+from logctl.admin.records.text import Forms, LineFormat, as_json, in_form, one_by_one, template, unescape, values
 from logctl.admin.records.yaml_text import as_yaml
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record

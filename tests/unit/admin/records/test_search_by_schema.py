@@ -6,10 +6,10 @@ from contextlib import nullcontext, suppress
 import pytest
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
-from logctl.admin.records.filters import Filters
 from logctl.admin.records.reading import DecodingChoice, RecordReading
-from logctl.admin.records.search_terms import Unexamined
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.filters import Filters
+from logctl.admin.records.search.selection import RecordSelection
+from logctl.admin.records.search.terms import Unexamined
 from logctl.schemas.codecs.schema_files import codecs_of_file
 from logctl.wire.records import Record
 
@@ -153,7 +153,7 @@ def test_a_path_need_not_name_the_branch_of_a_union(tmp_path, parts, masks):
     documents = [{"by": {name: {"last4": "42"}}, "card_number": "1"} for name in ("Card", "Account")]
     reading, values = topic(tmp_path / "s.avsc", schema, documents, *masks, parts=parts)
     expected = {"$.by.last4 = 42": [0, 1], "$.by.last4": [0, 1], "not $.by.last4 = 42": []}
-    expected["$.by.Account.last4 = 42"] = [1] if parts else []
+    expected["$.by.Account.last4 = 42"] = [1]
     assert {search: found(reading, values, search) for search in expected} == expected
 
 

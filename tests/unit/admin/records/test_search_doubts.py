@@ -3,9 +3,9 @@
 import pytest
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
-from logctl.admin.records.filters import Filters
 from logctl.admin.records.reading import RecordReading
-from logctl.admin.records.selection import RecordSelection, UnexaminedRecords
+from logctl.admin.records.search.filters import Filters
+from logctl.admin.records.search.selection import RecordSelection, UnexaminedRecords
 from logctl.wire.records import Record
 
 BINARY = b"\xff\x01\x02"

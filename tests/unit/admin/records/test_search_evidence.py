@@ -6,8 +6,8 @@ import pytest
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.records.reading import DecodingChoice, RecordReading
-from logctl.admin.records.search import parse_search
-from logctl.admin.records.selection import RecordSelection
+from logctl.admin.records.search.matching import parse_search
+from logctl.admin.records.search.selection import RecordSelection
 from logctl.common.times import parse_time_ms
 from logctl.wire.records import Record
 

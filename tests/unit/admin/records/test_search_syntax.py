@@ -7,8 +7,8 @@ import pytest
 
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.schemas import RecordSchemas
-from logctl.admin.records.search import parse_search
-from logctl.admin.records.search_terms import Unexamined
+from logctl.admin.records.search.matching import parse_search
+from logctl.admin.records.search.terms import Unexamined
 from logctl.admin.records.text import Undecodable
 from logctl.common.errors import Unreachable, UsageError
 from logctl.wire.records import Record
