@@ -42,6 +42,7 @@ nav:
           - guides/lag.md
           - guides/replay.md
           - guides/find-a-record.md
+          - guides/export-and-load.md
           - guides/dead-letters.md
           - guides/history.md
       - Automation:
