@@ -31,6 +31,16 @@ BREAKS: Final[list[Break]] = [
         gain="One command shows the moves, together with their reassignments and throttles.",
         step="Replace `partition moves` with `reassign status`",
     ),
+    Break(
+        names=("command record consume: --isolation*",),
+        gain="No read shows aborted records, which the load of an export would commit.",
+        step="`record consume` reads committed records",
+    ),
+    Break(
+        names=("python kafka.record.copy(): skip_copied", "python kafka.record.copy(): skip_superseded"),
+        gain="A repeated copy or redrive sends no record twice.",
+        step="`record copy` leaves out what earlier copies have sent",
+    ),
 ]
 
 

@@ -369,7 +369,7 @@ def arguments_by_name(change: RegisteredChange) -> dict[str, ChangeArgument]:
     """The arguments by their names, and by what the command's help calls them where only one is called so: `topic` for
     TOPIC, `all` for --all, and both `replication_factor` and `replication-factor`. TOPIC wins over --topic."""
     called = [
-        (one.noun.partition("=")[0] if one.positional else one.option.partition("/")[0][2:].replace("-", "_"), one)
+        (one.noun.partition("=")[0] if one.positional else one.option.split("/")[0].strip("-").replace("-", "_"), one)
         for one in change.fields
     ]
     positional = {name for name, field in called if field.positional}

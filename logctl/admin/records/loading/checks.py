@@ -41,7 +41,6 @@ _EXPORTS: Final = {
 """How the first line of an export begins, by the export's format."""
 _EXPORT_START_BYTES: Final = 4096
 _MASK: Final = re.compile(rb'\A\*\*\*\Z|"\*\*\*"')
-_NEW_TIME: Final = "--as-new gives exported records the present time"
 
 
 class LoadChecks:
@@ -196,7 +195,8 @@ class LoadChecks:
         self, values: Mapping[str, str], exported: Mapping[int, tuple[KeyValue, int]], is_whole: bool
     ) -> Iterator[Consequence]:
         if self._oldest_ms is not None:
-            yield from age_consequences(self._topic, values, self._oldest_ms, _NEW_TIME)
+            advice = "--as-new gives the records the present time" if exported else "leave out the timestamp"
+            yield from age_consequences(self._topic, values, self._oldest_ms, advice)
         if "compact" not in values.get("cleanup.policy", ""):
             return
         if self._keyless:

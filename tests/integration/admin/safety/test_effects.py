@@ -135,7 +135,7 @@ def test_a_protected_group_that_the_user_may_not_describe_only_causes_a_warning(
 
 def test_a_saved_deletion_is_undone_whole(site):
     site("topic create @ --partitions 1 --config retention.ms=1d")
-    site("record produce @ --timestamp 2020-01-01T00:00Z", stdin=b"a\n")
+    site("record produce @ --allow copies-expire --timestamp 2020-01-01T00:00Z", stdin=b"a\n")
     assert "destructive, can be undone\n" in site("topic delete @ --dry-run").out
     site("topic delete @ -y")
     plan_id = site._operator.plan_id

@@ -191,7 +191,7 @@ def test_the_rules_judge_each_lasting_effect_of_a_restore(logctl, restore, tmp_p
 
 
 def test_an_inherited_retention_that_would_delete_restored_records_is_raised(logctl, save, restore):
-    line = f"record produce {logctl.topic} --partition 0 --timestamp 2020-01-01T00:00Z"
+    line = f"record produce {logctl.topic} --partition 0 --allow copies-expire --timestamp 2020-01-01T00:00Z"
     assert logctl.run(line, stdin=b"old\n").code == 0
     logctl(save)
     configs = arguments(logctl, f"{restore} --as @-copy")["topic"]["configs"]

@@ -8,7 +8,6 @@ from unittest.mock import patch
 import pytest
 from support.allowances import FIRST_ACL, NO_LOGINS
 from support.change_laws.operator import Crash
-from support.shared.record_copies import numbered, write
 from support.waiting import wait_until
 
 from logctl.admin.changes.operation import Plan
@@ -330,11 +329,3 @@ def test_a_colleague_who_finishes_a_stopped_restore_closes_its_plan(ann, bob, se
     wait_until(lambda: ann.plan_id in [work.work_id for work in abandoned_work(session)], "the lease to end")
     bob(restore)
     assert ann.plan_id not in [work.work_id for work in abandoned_work(session)]
-
-
-def test_skip_copied_names_the_copies_of_other_machines(ann, bob):
-    write(ann.bootstrap, ann.topic, numbered(4))
-    copy = f"record copy {ann.topic} {ann.topic}-out --skip-copied"
-    first = ann(f"{copy} --key key-1 --create -y").err
-    assert ("leaves nothing out" in first, "other machines" in first) == (True, False)
-    assert f"copied on other machines, by plan {ann.plan_id} of " in bob(f"{copy} --dry-run").err
