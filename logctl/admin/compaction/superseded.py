@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.compaction.replicas import AssignedReplica
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
-from logctl.wire.records import Record
+
+if TYPE_CHECKING:
+    from logctl.wire.records import Record
 
 _PARTITIONS: Final = 10
 _OFFSETS: Final = 1000

@@ -7,10 +7,8 @@ from collections.abc import Iterator, Mapping
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy
 from logctl.admin.copying.ledger import LeftOut, SentRecords
-from logctl.admin.copying.source import batch_records, committed_reader, examined, record_selection
-from logctl.admin.copying.superseded import superseded_letters
+from logctl.admin.copying.source import batch_records, committed_reader, examined, later_letters, record_selection
 from logctl.admin.records.origins import origin_of
-from logctl.client.positions import ranges
 
 
 def left_out_of(source: Session, copy: RecordCopy, ledger: Mapping[int, SentRecords]) -> LeftOut:
@@ -24,10 +22,8 @@ def superseded_since(source: Session, copy: RecordCopy, positions: Mapping[int, 
     letter since it was planned."""
     if not copy.get("skips_superseded"):
         return []
-    topic, ends = copy["source"], {number: end for number, _, end in copy["spans"]}
-    held = ranges(source.cluster, [(topic, number) for number in ends], True, source.deadline)
-    spans = [[number, max(positions[number], first), end] for (_, number), (first, end) in held.items()]
-    found = superseded_letters(batch_records(committed_reader(source, topic, spans)))
+    ends = {number: end for number, _, end in copy["spans"]}
+    found = later_letters(source, copy["source"], positions).certain
     known = {(number, offset) for number, offset in copy.get("superseded", ())}
     return [(number, offset) for number, offset in found - known if offset < ends[number]]
 

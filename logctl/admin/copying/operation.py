@@ -337,6 +337,16 @@ class CopyRecords(NamedTuple):
                 "later dead letter"
             )
             yield warning("superseded-left-out", message, "--no-skip-superseded sends each", records=len(letters))
+        if unclear := selection.ambiguous:
+            message = (
+                f"the dead letters at {join_names(unclear, 5)} may be superseded: others name the same origin and "
+                "offset, but have other contents"
+            )
+            advice = (
+                "--skip-superseded leaves out those with a later one of the same key; if a correction lies in another "
+                "partition, load it again with --as-new"
+            )
+            yield warning("dead-letters-ambiguous", message, advice, records=len(unclear))
 
     def _repeat_warnings(
         self, ledger: dict[int, SentRecords] | str, digest: str, spans: list[list[int]]
@@ -373,7 +383,7 @@ class CopyRecords(NamedTuple):
         """Read the records if the plan depends on them."""
         is_redrive = self.target is None
         if is_redrive or self.at_most or (filters and (self.group or sent.shared(selection.spans))):
-            skips_superseded = is_redrive and self.skips_superseded is not False
+            skips_superseded = self.skips_superseded if is_redrive else False
             selection.scan(filters, self.at_most, sent, finds_origins=is_redrive, skips_superseded=skips_superseded)
 
     def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[Consequence]:

@@ -10,8 +10,7 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.checks import ABSENT_ORIGIN
 from logctl.admin.copying.ledger import LeftOut
-from logctl.admin.copying.source import batch_records, committed_reader, examined
-from logctl.admin.copying.superseded import superseded_letters
+from logctl.admin.copying.source import batch_records, committed_reader, examined, later_letters
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.records.origins import NO_HEADER, MissingParts, origin_of
 from logctl.client.admin.offsets import fetch_offsets
@@ -56,6 +55,8 @@ class CopySelection:
         self.misses = Counter[int]()
         self.missing = MissingParts()
         self.superseded: list[list[int]] = []
+        self.ambiguous: list[str] = []
+        """The places of the selected dead letters that may be superseded."""
         self.missing_origins: list[str] = []
         """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
         self._absent: list[str] = []
@@ -103,15 +104,18 @@ class CopySelection:
         sent: LeftOut,
         *,
         finds_origins: bool,
-        skips_superseded: bool = False,
+        skips_superseded: bool | None = False,
     ) -> None:
-        """Count the selected records that were not `sent`, and end the spans behind the first `at_most` of them."""
+        """Count the selected records that were not `sent`, and end the spans behind the first `at_most` of them.
+        `skips_superseded` None: leave out only the dead letters that are certainly superseded."""
         self.count, read = 0, 0
         spans = sent.shortened(self.spans)
         reached = {number: first for number, first, _ in spans}
-        missed_before_reached, superseded = Counter[int](), set()
-        if skips_superseded:  # a dead letter that was sent supersedes its predecessors too
-            superseded = superseded_letters(batch_records(committed_reader(self._source, self.topic, self.spans)))
+        missed_before_reached, superseded, ambiguous = Counter[int](), set(), set()
+        if skips_superseded is not False:  # a dead letter that was sent, or lies behind the range, supersedes too
+            later = later_letters(self._source, self.topic, {number: first for number, first, _ in self.spans})
+            superseded = later.certain | (later.doubtful if skips_superseded else set())
+            ambiguous = (later.doubtful | later.unordered) - superseded
         with self._source.front_end.progress() as show:
             for number, batch in batch_records(committed_reader(self._source, self.topic, spans)):
                 read += len(batch)
@@ -122,6 +126,7 @@ class CopySelection:
                 kept = [records[at] for at in matching if (number, records[at].offset) not in superseded]
                 kept = kept[: None if at_most is None else at_most - self.count]
                 self.count += len(kept)
+                self.ambiguous += (f"{number}:{one.offset}" for one in kept if (number, one.offset) in ambiguous)
                 is_full = self.count == at_most
                 passed_doubts = [doubt for doubt in doubts if not is_full or doubt[0] < kept[-1].offset]
                 passed = [offset for offset in outdated if not is_full or offset < kept[-1].offset]

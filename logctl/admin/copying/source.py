@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import mirror_side
 from logctl.admin.copying.arguments import CopyFilters, RecordCopy
+from logctl.admin.copying.superseded import Superseded, superseded_letters
 from logctl.admin.records.origins import origin_of
 from logctl.admin.records.search.filters import Filters
 from logctl.admin.records.search.terms import Unexamined
 from logctl.client.consuming.consumer import partition_counts
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
-from logctl.client.positions import TopicPartition
+from logctl.client.positions import TopicPartition, ranges
 from logctl.client.producing.partitioner import key_hashes
 from logctl.client.routing import Cluster
 from logctl.common.advice import advising
@@ -67,6 +68,13 @@ def batch_records(reader: SpanReader) -> Iterator[tuple[int, list[Record]]]:
     for event in reader.events():
         if isinstance(event, Portion):
             yield from ((event.partition[1], records) for records, _ in reader.records(event))
+
+
+def later_letters(source: Session, topic: str, firsts: Mapping[int, int]) -> Superseded:
+    """Compare the dead letters from these offsets to the present end of their partitions."""
+    held = ranges(source.cluster, [(topic, number) for number in firsts], True, source.deadline)
+    spans = [[number, max(firsts[number], first), end] for (_, number), (first, end) in held.items()]
+    return superseded_letters(batch_records(committed_reader(source, topic, spans)))
 
 
 def plain_filters(given: CopyFilters) -> Filters:

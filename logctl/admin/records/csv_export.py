@@ -30,12 +30,12 @@ def title_line(is_shared: bool) -> bytes:
     return ",".join((*TITLES, *[COUNT_TITLE] * is_shared, EXACT_TITLE)).encode() + b"\n"
 
 
-def as_csv(null: bytes, forms: text.Forms) -> text.Writer:
+def as_csv(null: bytes, forms: text.Forms, more: text.MoreFields | None = None) -> text.Writer:
     """Return a writer of the rows below `title_line`."""
     null_text = null.decode("utf-8", "replace")
 
     def line(topic: str, partition: int, record: Record) -> bytes:
-        exact: dict[str, Any] = {}
+        exact = more(record) if more else {}
         key = _part_cell("key", record.key, forms.key, null_text, exact)
         value = _part_cell("value", record.value, forms.value, null_text, exact)
         listed = [_header_fields(name, data) for name, data in record.headers]

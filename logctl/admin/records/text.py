@@ -15,7 +15,7 @@ likewise a key. Beside a schema id, null is an encoded null and no tombstone. "v
 document in Avro's own JSON encoding. "value_needs_schema": true stands in place of the id where a schema file decoded
 the value or a mask changed the value. Such a line is read back only with a schema. The encodings "msgpack" and "cbor"
 stand beside a document, and "display" beside a document from which the stored data cannot be made again.
-"masked": true marks a record that a masking rule has changed.
+"masked": true marks a record that a masking rule has changed. "schema_digests" identifies the schema of each id.
 """
 
 from __future__ import annotations
@@ -206,6 +206,8 @@ class Forms(NamedTuple):
 
 _AS_THEY_ARE: Final = Forms()
 
+type MoreFields = Callable[[Record], dict[str, Any]]
+
 
 def as_item(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_ARE) -> dict[str, Any]:
     """A record as plain values, as they are written and read as JSON."""
@@ -224,9 +226,13 @@ def as_item(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_
     }
 
 
-def as_json(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_ARE) -> bytes:
+def as_json(
+    topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_ARE, more: MoreFields | None = None
+) -> bytes:
     """A record as one JSON line."""
     item = as_item(topic, partition, record, forms)
+    if more:
+        item |= more(record)
     if "json" in forms or isinstance(record.value, DecodedJson) or isinstance(record.key, DecodedJson):
         from logctl.common.files import exact_json
 

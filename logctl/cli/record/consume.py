@@ -34,6 +34,7 @@ from logctl.common.errors import UsageError
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.record_io.reads import ReadRequest
+    from logctl.admin.records.text import MoreFields
     from logctl.cli.record.output import Printed
     from logctl.client.consuming.consumer import ConsumeOptions
 
@@ -305,7 +306,9 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     typed = {name for name, source in sources.items() if source and source.name != "DEFAULT"}
     request, session = _request(given, typed), allowing(session, given.allow)
     form, is_shared = given.form, given.share_group is not None
-    printed = _printed(form, _shape(given), given.formatter, request.printed_formats, given.null_value, is_shared)
+    printed = _printed(
+        session, form, _shape(given), given.formatter, request.printed_formats, given.null_value, is_shared
+    )
     read = prepare_read(session, request)
     _note_times(session, given, read.options)
     if read.decoding is not None and read.decoding.selection.reading.masked is not None:
@@ -399,6 +402,7 @@ def _shape(given: SimpleNamespace) -> str | None:
 
 
 def _printed(
+    session: Session,
     form: RecordForm,
     shape: str | None,
     formatter: list[str] | None,
@@ -422,11 +426,19 @@ def _printed(
     if form is RecordForm.CSV:
         from logctl.admin.records.csv_export import as_csv, title_line
 
-        return Printed(text.one_by_one(as_csv(null, chosen)), title_line(is_shared))
+        return Printed(text.one_by_one(as_csv(null, chosen, _schema_digests(session))), title_line(is_shared))
     if form is RecordForm.YAML:
         from logctl.admin.records.yaml_text import as_yaml
 
         return Printed(text.one_by_one(as_yaml(chosen)))
     if form is RecordForm.JSON:
-        return Printed(text.one_by_one(partial(text.as_json, forms=chosen)), counted_as_json=True)
+        return Printed(
+            text.one_by_one(partial(text.as_json, forms=chosen, more=_schema_digests(session))), counted_as_json=True
+        )
     return Printed(text.raw() if form is RecordForm.RAW else text.values(null, chosen.value))
+
+
+def _schema_digests(session: Session) -> MoreFields:
+    from logctl.admin.records.loading.loaded_ids import ExportedIds
+
+    return ExportedIds(session).fields

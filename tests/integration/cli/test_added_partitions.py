@@ -49,7 +49,7 @@ def test_readers_and_a_writer_use_what_is_added_while_they_run(tmp_path: Path) -
         logctl("topic alter t --partitions 2 -y")
         logctl("record produce t --partition 1", b"new partition\n")
         logctl("topic create t2")
-        logctl("record produce t2", b"new topic\n")
+        logctl("record produce t2 --create", b"new topic\n")
         wait_until(lambda: all_have_read("new partition") and all_have_read("new topic"), "the added records")
         wait_until(lambda: write(b"keyed\n") and "keyed" in logctl("record consume t --partition 1"), "the key to move")
 
@@ -57,14 +57,14 @@ def test_readers_and_a_writer_use_what_is_added_while_they_run(tmp_path: Path) -
 def test_a_reader_begins_again_when_its_topic_was_created_again(tmp_path: Path) -> None:
     with running_node(tmp_path / "node") as node, (tmp_path / "out").open("wb") as out:
         target = ("-b", node.address)
-        run_command("record", "produce", "t", *target, stdin=b"old\n")
+        run_command("record", "produce", "t", "--create", *target, stdin=b"old\n")
         command = [sys.executable, "-m", "logctl", "record", "consume", "t", "--follow", *target]
         with subprocess.Popen(command, stdout=out) as reader, ExitStack() as stack:
             stack.callback(reader.kill)
             wait_until((tmp_path / "out").read_text, "the old record")
             reader.send_signal(signal.SIGSTOP)
             assert run_command("topic", "delete", "t", "-y", *target).code == 0
-            run_command("record", "produce", "t", *target, stdin=b"first\nsecond\n")
+            run_command("record", "produce", "t", "--create", *target, stdin=b"first\nsecond\n")
             reader.send_signal(signal.SIGCONT)
             wait_until(lambda: "second" in (tmp_path / "out").read_text(), "the new records")
     assert (tmp_path / "out").read_text() == "old\nfirst\nsecond\n"

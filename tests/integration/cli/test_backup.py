@@ -334,7 +334,7 @@ def test_only_needed_schemas_are_imported_and_a_deleted_version_is_not_the_lates
 
 
 def test_old_records_do_not_expire_and_rules_bind_the_result(site):
-    assert "older than the retention" in site.produce("d", "--timestamp 1000")
+    site.produce("d", "--timestamp 1000 --allow copies-expire")
     commit(site.bootstrap, site.topic, site.topic, 1)
     site.save()
     site.rules.write_text(f"""

@@ -114,7 +114,7 @@ def test_an_export_with_the_ids_of_another_registry(logctl, topic, form):
         load = "record", "produce", topic, f"--{form}", "--as-new"
         assert "schema id" not in logctl(*load, stdin=raw, env=old).err
         done = logctl(*load, stdin=raw, env=new)
-        assert (done.code, done.err.count(f"no version of subject {topic}-value"), "--decode" in done.err) == (
+        assert (done.code, done.err.count("--allow foreign-schema-ids"), "--decode" in done.err) == (
             5,
             1,
             True,
@@ -126,6 +126,19 @@ def test_an_export_with_the_ids_of_another_registry(logctl, topic, form):
         assert (done.code, "schema id" in done.err) == (0, False)
         last = logctl("record", "consume", topic, "--decode", "-o", "json", env=new).out.splitlines()[-1]
         assert (json.loads(last)["value"], json.loads(last)["value_schema_id"]) == ({"holder": "Anna"}, 2)
+
+
+@pytest.mark.parametrize("export", ["-o json", "-o json --decode", "-o csv"])
+def test_an_id_whose_other_schema_fits_the_bytes_is_refused(logctl, topic, export):
+    with running_registry("NONE") as source, running_registry("NONE") as target:
+        for registry, names in ((source, ("In", "Out")), (target, ("Out", "In"))):
+            for name in names:
+                registry.register(f"{topic}-value", _record_schema("customer") | {"name": name})
+        old, new = (("--registry", registry.url) for registry in (source, target))
+        logctl("record", "produce", topic, "--encode", *old, stdin='{"customer": "Anna"}')
+        lines = logctl("record", "consume", topic, *export.split(), *old).out
+        load = "record", "produce", topic, f"--{export.split()[1]}", "--as-new"
+        assert [logctl(*load, *registry, stdin=lines).code for registry in (new, old)] == [5, 0]
 
 
 def test_which_schema_ids_of_a_load_are_reported(logctl, topic):

@@ -87,9 +87,9 @@ def test_a_quota_throttles_a_producer(kafka: Kafka) -> None:
 
 def test_an_acl_shuts_out_other_users_until_it_is_revoked(kafka: Kafka) -> None:
     kafka("topic create private --replica-assignment 1")
-    kafka("acl grant --principal User:alice --operation write --topic private -y")
+    kafka("acl grant --principal User:alice --operation write --topic private --allow others-locked-out -y")
     wait_until(lambda: kafka.produce("private", 1) == {KafkaError.TOPIC_AUTHORIZATION_FAILED}, "the refusal")
-    kafka("acl revoke --principal User:alice --topic private -y")
+    kafka("acl revoke --principal User:alice --topic private --allow opened-to-everyone,access-open -y")
     wait_until(lambda: kafka.produce("private", 1) == {None}, "an acknowledgement")
 
 
@@ -113,7 +113,7 @@ def test_an_acl_for_a_range_is_refused_with_all_other_acls_of_its_command(kafka:
 
 def test_a_stored_range_has_no_effect_and_the_commands_say_so(kafka: Kafka) -> None:
     kafka("topic create vault --replica-assignment 1")
-    kafka("acl grant --principal User:ANONYMOUS --operation all --topic vault -y")
+    kafka("acl grant --principal User:ANONYMOUS --operation all --topic vault --allow others-locked-out -y")
     admin, resource = AdminClient(kafka.settings), (ResourceType.TOPIC, "vault", ResourcePatternType.LITERAL)
     denial = AclBinding(*resource, "User:ANONYMOUS", "127.0.0.0/8", AclOperation.WRITE, AclPermissionType.DENY)
     admin.create_acls([denial])[denial].result()

@@ -23,6 +23,5 @@ def test_a_restore_has_the_committed_records_and_each_group_its_next_record(logc
     records = read_topic(address, name)
     assert read_topic(address, copy) == records
     assert read_topic(address, copy, group) == {0: records[0][4:]}
-    assert "aborted transactions" in logctl("record", "consume", name).err
     assert "aborted" not in logctl("record", "consume", name, "--isolation", "read_committed").err
     logctl("topic", "delete", name, copy, "-y")

@@ -82,7 +82,7 @@ def test_filters_find_what_they_say(logctl: Logctl, topic: str) -> None:
         assert (flags, [json.loads(line)["offset"] for line in found.splitlines()]) == (flags, offsets)
     assert logctl("record", "consume", topic, "--key", "order-*", "--count").out == "3\n"
     counted = logctl("record", "consume", topic, "--key", "order-*", "--count", "-o", "json")
-    assert counted.json == {"count": 3, "scanned": 6}
+    assert counted.json == {"count": 3, "scanned": 6, "complete": True}
     wrong = logctl("record", "consume", topic, "--grep", "(", code=2)
     assert "--value-regex: '(' is not a regular expression" in wrong.err
 
@@ -155,7 +155,9 @@ def test_what_is_written_is_read_by_others(cluster: MatrixCluster, logctl: Logct
     name = fresh("ours")
     logctl("topic", "create", name, "--partitions", "2")
     at = ["-p", "1", "--timestamp", "2023-11-14T22:13:20Z"]
-    logctl("record", "produce", name, *at, "-K", ":", "-H", "h=1", "-z", "zstd", stdin="k:v\n")
+    logctl(
+        "record", "produce", name, *at, "--allow", "copies-expire", "-K", ":", "-H", "h=1", "-z", "zstd", stdin="k:v\n"
+    )
     logctl("record", "produce", name, *at, "--tombstones", "--no-idempotent", stdin="gone\n")
     logctl("record", "produce", name, *at, "--acks", "1", "-k", "fixed", stdin="w\n")
     apache = ["--property", "parse.key=true", "--property", "parse.headers=true", "--property", "null.marker=NULL"]
@@ -310,7 +312,7 @@ def test_a_group_is_read_on_from_where_it_stands(cluster: MatrixCluster, logctl:
     read = "record", "consume", name, "--group", group
     assert logctl(*read, "-n", "2").out == "one\ntwo\n"
     assert committed.look() == {0: 2}
-    assert logctl(*read, "--grep", "four").out == "four\n"
+    assert logctl(*read, "--grep", "four", "--allow", "records-passed").out == "four\n"
     assert committed.look() == {0: 4}
     assert logctl(*read).out == ""
     assert logctl("group", "members", group, "-o", "json").json["members"] == [], "it has left"

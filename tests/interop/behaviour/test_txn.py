@@ -186,7 +186,9 @@ def test_a_transaction_is_aborted_when_its_topic_was_created_again(
     pipes = {"stdin": subprocess.PIPE, "stderr": subprocess.PIPE}
     with subprocess.Popen([sys.executable, "-m", "logctl", *words], text=True, bufsize=1, **pipes) as command:
         command.stdin.write("lost\n")
-        wait_until(lambda: logctl("record", "consume", topic).out == "lost\n", "the record")
+        wait_until(
+            lambda: logctl("record", "consume", topic, "--isolation", "read_uncommitted").out == "lost\n", "the record"
+        )
         logctl("topic", "delete", topic, "-y")
         logctl("topic", "create", topic)
         _, message = command.communicate()
@@ -311,7 +313,7 @@ def test_a_transaction_that_hangs_is_found_and_aborted(
     logctl("record", "produce", topic, "-p", "0", stdin="before\n")
     began = leave_hanging(cluster.bootstrap, topic, 0, 424_242, int(time.time() * 1000) - 3_600_000)
     logctl("record", "produce", topic, "-p", "0", stdin="after\n")
-    assert logctl("record", "consume", topic, "--isolation", "read_committed").out == "before\n"
+    assert logctl("record", "consume", topic, "--isolation", "read_committed", code=4).out == "before\n"
     [found] = logctl("txn", "find-hanging", topic, "--older-than", "1ms", "-o", "json").json["transactions"]
     assert (found["partition"], found["start_offset"], found["producer_id"]) == (0, began, 424_242)
     assert found["transactional_id"] is None
@@ -329,10 +331,7 @@ def test_a_transaction_that_hangs_is_found_and_aborted(
         in logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), code=5).err
     )
     logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), "-y")
-    wait_until(
-        lambda: logctl("record", "consume", topic, "--isolation", "read_committed").out == "before\nafter\n",
-        "the records behind the transaction",
-    )
+    assert logctl("record", "consume", topic, "--follow", "-n", "2").out == "before\nafter\n"
     assert logctl("txn", "find-hanging", topic, "--older-than", "1ms", "-o", "name").out == ""
     again = logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), "-y")
     assert "nothing to do" in again.err

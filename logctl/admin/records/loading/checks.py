@@ -19,6 +19,7 @@ from logctl.admin.records.key_placement import quoted_key
 from logctl.admin.records.loading.loaded_ids import LoadedIds
 from logctl.admin.records.loading.schema_evidence import missing_id_consequence
 from logctl.admin.records.loading.target import KeyValue, RecordTarget, age_consequences, identity_of, unread_settings
+from logctl.admin.records.origins import origin_of
 from logctl.admin.records.text import ExactBytes, LineRun, Parsed, Records
 from logctl.client.deadline import now_ms
 from logctl.client.names import or_near
@@ -39,6 +40,13 @@ _EXPORTS: Final = {
     "csv": rb'"?topic"?([,;\t])"?partition"?\1"?offset"?\1"?timestamp"?\1"?key"?\1"?value\b',
 }
 """How the first line of an export begins, by the export's format."""
+_NOT_LINES: Final = {
+    rb"\x1f\x8b|PK\x03\x04|\x28\xb5\x2f\xfd": ("a compressed file", "unpack it first"),
+    rb"[^\0]*\0|[\x80-\xbf]": ("binary data", "export with -o json, and load with --json; --raw writes one value"),
+    rb"\[?\{?\s*$(?<=\S)": ("indented JSON", "put each value on one line, as `jq -c` does; --raw writes one value"),
+    rb"- topic: \S+$": ("the output of `record consume -o yaml`", "export with -o json, and load with --json"),
+}
+"""How an input begins whose lines are pieces of records, with its name and the advice."""
 _EXPORT_START_BYTES: Final = 4096
 _MASK: Final = re.compile(rb'\A\*\*\*\Z|"\*\*\*"')
 
@@ -55,6 +63,8 @@ class LoadChecks:
         self._ids = LoadedIds(session, topic, id_parts)
         self._found: dict[str, Consequence] = {}
         self._reported: set[str] = set()
+        self._if_several: Consequence | None = None
+        """The harm of an input that has more than one line."""
         self._count = self._keyless = 0
         self._first_source, self._text_key = "", b""
         self._has_plain_value = self._has_seen_key = self._has_checked_ids = False
@@ -78,6 +88,9 @@ class LoadChecks:
         if form := next((form for form, pattern in _EXPORTS.items() if re.match(pattern, start)), None):
             message = f"{name} looks like the output of `record consume -o {form}`, but would be written as plain lines"
             self._add(warning("wrong-format", message, f"to load the exported keys, values and headers, give --{form}"))
+        elif found := next((words for pattern, words in _NOT_LINES.items() if re.match(pattern, start)), None):
+            message = f"{name} looks like {found[0]}, which would be cut into records at each line end"
+            self._if_several = warning("wrong-format", message, found[1])
         elif separator in (b",", b";", b"\t") and (is_table or (line[:1] == b'"' and b'"' + separator in line)):
             is_certain = line[:1] == b'"' and (is_table or separator != b"\t")  # a tab can also follow a key in JSON
             message = f"{name} looks like CSV, but --key-separator keeps quotation marks and a header row"
@@ -105,7 +118,7 @@ class LoadChecks:
         record, source = parsed.record, getattr(parsed, "source_topic", None)
         self._count, self._keyless = self._count + 1, self._keyless + (record.key is None)
         self._see_parts(record, is_whole=bool(source))
-        for fault in self._ids.check(record, source or ""):
+        for fault in self._ids.check(record, source or "", getattr(parsed, "schema_digests", {})):
             self._add(fault)
         if getattr(parsed, "is_masked", False) or (
             self._has_masks and not source and _MASK.search(record.value or b"")
@@ -144,8 +157,6 @@ class LoadChecks:
             advice = f"export each topic by itself, or select a topic's JSON lines with `grep -E {pattern} FILE`"
             self._add(warning("topics-merged", message, advice, topics=[first, source]))
         if record.headers and source != self._topic and "bookkeeping-kept" not in self._found:
-            from logctl.admin.records.origins import origin_of
-
             origin = origin_of(Record(0, 0, record.key, record.value, record.headers))
             if not isinstance(origin, str) and origin.topic == self._topic:
                 message = f"line {line} is a dead letter, and keeps the headers about its failure"
@@ -167,6 +178,8 @@ class LoadChecks:
 
     def _of_target(self, is_whole: bool) -> Iterator[Consequence]:
         target, exported, self._exported = self.target, self._exported, {}
+        if self._if_several and self._count > 1:
+            yield self._if_several
         if not (target.exists or TOPIC_MISSING in self._found):
             yield self._missing_topic()
         if self._has_plain_value and not self._has_checked_ids:

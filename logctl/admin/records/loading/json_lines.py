@@ -17,7 +17,7 @@ from logctl.wire.records import Headers, NewRecord
 _FIELDS: Final = frozenset(("topic", "partition", "offset", "delivery_count", "timestamp", "key", "value", "headers"))
 _MARKED: Final = frozenset(
     f"{part}_{marker}" for part in ("key", "value") for marker in ("encoding", "schema_id", "message", "needs_schema")
-) | {"masked"}
+) | {"masked", "schema_digests"}
 _WHOLE: Final = re.compile(r"-?[0-9]+")
 _JQ: Final = "jq 1.7 or newer, since older versions round numbers of more than 15 digits"
 _OF_ARRAY: Final = f"write one JSON object per line; convert an array with {_JQ}: jq -c '.[]' FILE"
@@ -46,6 +46,7 @@ class WholeRecord(Parsed):
     """A line with the fields of a record, as in an export. `source_topic`: its field "topic", or ''."""
 
     source_topic, is_masked = "", False
+    schema_digests: Mapping[str, Any] = {}
 
     def with_record(self, record: NewRecord) -> Parsed:
         changed = WholeRecord(record, self.partition)
@@ -70,6 +71,8 @@ def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) ->
         raise UsageError(f"line {number}: the JSON record has no field 'value'", 'for a tombstone write "value": null')
     parsed = WholeRecord(record, partition if partition >= 0 else None)
     parsed.source_topic, parsed.is_masked = str(item.get("topic") or ""), bool(item.get("masked"))
+    if isinstance(digests := item.get("schema_digests"), dict):
+        parsed.schema_digests = digests
     return parsed
 
 
@@ -172,7 +175,8 @@ def _document_bytes(document: Any, encoding: str, subject: str) -> ExactBytes:
 
     if encoding == DISPLAY:
         hint = (
-            "export the stored bytes with --key-format base64 --value-format base64, or use `record copy`; to write "
+            "export the stored bytes with --key-format base64 --value-format base64; for a search by fields, first "
+            "`record copy` the matches into a new topic; to write "
             'the document in other bytes, replace "display" in the line with "msgpack" or "cbor"'
         )
         raise UsageError(f"{subject} was decoded for display, and its stored bytes cannot be made from it", hint)

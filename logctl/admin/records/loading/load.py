@@ -9,11 +9,13 @@ from logctl.admin.changes.consequence import Consequence
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.loading.checks import LoadChecks
 from logctl.admin.records.loading.key_routing import KeyRouter
+from logctl.admin.records.origins import original_of
 from logctl.admin.records.text import LineRun, Records
 from logctl.client.deadline import Deadline
 from logctl.client.producing.lanes import record_bytes
 from logctl.client.producing.producer import Producer, Tally
 from logctl.common.errors import LogctlError, OperationFailed, PartialFailure
+from logctl.wire.records import Record
 
 _FIRST_BYTES: Final = 16 << 20
 _RECORD_OVERHEAD_BYTES: Final = 200
@@ -91,8 +93,12 @@ class Load:
         if isinstance(records, LineRun):
             self._router.add_run(records, self._partition)
             return
-        for (record, named), line in records:
-            self._router.add(record, line, self._partition, named)
+        for parsed, line in records:
+            (record, named), partition = parsed, self._partition
+            is_own = record.headers and getattr(parsed, "source_topic", "") == self._producer.topic
+            if partition is None and is_own and original_of(Record(0, 0, None, record.value, record.headers)):
+                partition = named  # only in one partition does a correction certainly follow its dead letter
+            self._router.add(record, line, partition, named)
 
 
 def stopped_by(refusal: LogctlError, tally: Tally) -> LogctlError:

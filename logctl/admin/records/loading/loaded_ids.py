@@ -1,26 +1,30 @@
 """The check of the schema ids in loaded records against the target's registry.
 
-An id has a meaning only in the registry that assigned it, so the ids of an export can select unrelated schemas.
+An id has a meaning only in the registry that assigned it, so the ids of an export can select unrelated schemas. An
+export therefore has a digest of each id's schema, if its registry answers.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+from hashlib import sha256
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from uuid import UUID
 
 from logctl.admin.changes.consequence import Consequence, note, warning
-from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.session import SILENT, Session
 from logctl.admin.records.registry_look_up import look_up
 from logctl.common.errors import LogctlError
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
-from logctl.wire.records import NewRecord
+from logctl.wire.records import NewRecord, Record
 
 if TYPE_CHECKING:
     from logctl.schemas.registry_client import SchemaRegistryClient
 
 _UNCOMPARED: Final = "schema-ids-uncompared"
 _IDS_MAX: Final = 20
+_DIGESTS_MAX: Final = 200
 _LOOK_UP_S: Final = 3.0
 _PREFIX_BYTES: Final = 5
 _NUMBER_BYTES: Final = 8
@@ -32,6 +36,47 @@ class _Use(NamedTuple):
     part: str
     schema: int | UUID
     is_doubtful: bool
+    digest: str = ""
+
+
+class ExportedIds:
+    """Asks the registry once for each schema id of an export. After a failure, further ids get no digest."""
+
+    def __init__(self, session: Session) -> None:
+        self._session, self._obstacle = session._replace(front_end=SILENT), ""
+        self._digests: dict[int, str | None] = {}
+
+    def fields(self, record: Record) -> dict[str, Any]:
+        """Return the field with the digests of the record's schemas by their ids, if there are any."""
+        digests = {}
+        for part, data in (("key", record.key), ("value", record.value)):
+            number = getattr(data, "schema_id", None)
+            if number is None and data and (record.headers or not data[0]) and (used := _use_of(record, part)):
+                number = used[0].schema
+            if isinstance(number, int) and (digest := self._digest(number)):
+                digests[str(number)] = digest
+        return {"schema_digests": digests} if digests else {}
+
+    def _digest(self, number: int) -> str | None:
+        if not (number in self._digests or self._obstacle or len(self._digests) >= _DIGESTS_MAX or number >> 24):
+            source, self._obstacle = _asked(self._session, lambda registry: registry.schema(number))
+            self._digests[number] = source and _digest_of(source.text)
+        return self._digests.get(number)
+
+
+def _digest_of(schema: str) -> str:
+    return sha256("".join(schema.split()).encode()).hexdigest()[:12]
+
+
+def _asked[Answer](session: Session, question: Callable[[SchemaRegistryClient], Answer]) -> tuple[Answer | None, str]:
+    """Return the registry's answer, or None and the reason why there is none."""
+    from logctl.admin.records.record_view import find_registry
+
+    try:
+        service = find_registry(session.renewed()._replace(services={}))
+    except LogctlError as error:
+        return None, error.message
+    return look_up(lambda: service, question, _LOOK_UP_S)
 
 
 class LoadedIds:
@@ -42,7 +87,7 @@ class LoadedIds:
         self._seen: dict[bool, set[_Use]] = {False: set(), True: set()}
         self._obstacle = ""
 
-    def check(self, record: NewRecord, source_topic: str) -> list[Consequence]:
+    def check(self, record: NewRecord, source_topic: str, digests: Mapping[str, Any]) -> list[Consequence]:
         """Return the record's new ids that do not fit the registry, or that were not checked. `source_topic`: the
         exported topic, or ''."""
         found = []
@@ -50,6 +95,8 @@ class LoadedIds:
             if (used := _use_of(record, part)) is None:
                 continue
             use, payload = used
+            if digest := digests.get(str(use.schema)):
+                use = use._replace(digest=str(digest))
             seen = self._seen[use.is_doubtful]
             if use in seen or len(seen) > _IDS_MAX:
                 continue
@@ -73,20 +120,12 @@ class LoadedIds:
 
     def _ask(self, use: _Use, payload: bytes, source_topic: str) -> str:
         """Return the fault of an id, or '', and set `_obstacle` if there is no answer."""
-        from logctl.admin.records.record_view import find_registry
-
-        try:
-            service = find_registry(self._session.renewed()._replace(services={}))
-        except LogctlError as error:
-            self._obstacle = error.message
-            return ""
-        fault, self._obstacle = look_up(
-            lambda: service, lambda registry: _fault(registry, use, payload, self._topic, source_topic), _LOOK_UP_S
-        )
+        question = partial(_fault, use=use, payload=payload, topic=self._topic, source_topic=source_topic)
+        fault, self._obstacle = _asked(self._session, question)
         return fault or ""
 
 
-def _use_of(record: NewRecord, part: str) -> tuple[_Use, bytes] | None:
+def _use_of(record: NewRecord | Record, part: str) -> tuple[_Use, bytes] | None:
     """Return the schema id of a key or value and the payload for its codec; None without an id."""
     data = record.key if part == "key" else record.value
     if data is None:
@@ -109,12 +148,14 @@ def _fault(registry: SchemaRegistryClient, use: _Use, payload: bytes, topic: str
 
     subject = f"{topic}-{use.part}"
     has_subject = bool(registry.versions(subject))
-    if use.is_doubtful and not has_subject:
+    if use.is_doubtful and not (has_subject or use.digest):
         return ""
     number = registry.id_of_guid(str(use.schema)) if isinstance(use.schema, UUID) else use.schema
     source = registry.schema(number) if number is not None and number < 1 << 31 else None
     if number is None or source is None:
         return "" if use.is_doubtful else f"the schema registry has no schema with the id {use.schema}"
+    if use.digest not in ("", _digest_of(source.text)):
+        return "the registry has another schema under that id than the export's registry had"
     registered = compile_codec(registry, number, source)
     if not registered.has_rules and not decodes(registered.codec, payload):
         return f"the first such {use.part} does not decode with the registry's schema of that id"

@@ -29,7 +29,8 @@ def missing_id_consequence(session: Session, target: RecordTarget) -> Iterator[C
     else:
         return
     message = f"{evidence}, but the input has values without one, on which the registry's deserializers fail"
-    yield warning("schema-id-missing", message, "to encode JSON with the topic's schema, give --encode", topic=topic)
+    advice = "to encode JSON with the topic's schema, give --encode, or else --subject with another topic's subject"
+    yield warning("schema-id-missing", message, advice, topic=topic)
 
 
 def _has_id(record: Record) -> bool:

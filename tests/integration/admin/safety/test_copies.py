@@ -267,12 +267,40 @@ def test_a_key_rules_out_the_undecodable_records_of_other_keys(logctl, fill):
         ("1@7 2@9 3@7", "-n 1", [2]),
         ("1@7 1@9", "", [1, 1]),
         ("1@7 2@7", "--grep 1", []),
+        ("1@7 2@8 3@7", "--offsets 0:0-2", [2]),
     ],
 )
 def test_only_the_last_dead_letter_of_an_original_goes_back(logctl, fill, copied, values, options, sent):
     fill(dead_letters(logctl, values))
     logctl(f"record copy @ --to-origin {options} -y")
     assert copied() == sent
+
+
+@pytest.mark.parametrize(
+    ("changes", "options", "sent"),
+    [
+        ({"partition": 1}, "", None),
+        ({"partition": 1}, "--skip-superseded", None),
+        ({"partition": 1, "value": b"1"}, "", [1]),
+        ({"timestamp": FAILED_MS + 1, "value": b"1"}, "", [1]),
+        ({"timestamp": FAILED_MS + 1, "key": b"other"}, "", [1, 2]),
+        ({"timestamp": FAILED_MS + 1}, "", None),
+        ({"timestamp": FAILED_MS + 1}, "--skip-superseded", [2]),
+    ],
+)
+def test_a_redrive_does_not_guess_which_dead_letter_is_the_last(logctl, fill, copied, changes, options, sent):
+    first, second = dead_letters(logctl, "1@7 2@7")
+    fill([first, second._replace(**changes)])
+    logctl(f"record copy @ --to-origin {options} -y", 0 if sent else 5)
+    assert copied() == (sent or [])
+
+
+def test_a_loaded_correction_stays_in_the_partition_of_its_dead_letter(logctl, fill, copied):
+    fill([one._replace(key=b"k%d" % row) for row, one in enumerate(dead_letters(logctl, "1@1 1@2 1@3 1@4"))])
+    corrected = logctl("record consume @ -o json").data.replace(b'"value": "1", "headers', b'"value": "2", "headers')
+    assert logctl.run(f"record produce {logctl.topic} --json --partitioner murmur2", stdin=corrected).code == 0
+    logctl("record copy @ --to-origin -y")
+    assert copied() == [2] * 4
 
 
 def test_a_record_that_has_failed_again_after_its_return_goes_back_once(logctl, fill, copied):

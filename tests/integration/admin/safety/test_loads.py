@@ -149,8 +149,12 @@ def test_options_without_effect_get_a_warning_or_are_refused(logctl, load):
         ("@ --json", b'{"value":"a"}\n' * 9999 + b'{"value":"***","masked":true}\n', "masked-values"),
         ("@ -X logctl.mask=value:$.pin", b'{"pin":"***"}\n', "masked-values"),
         ("@-mistyped", b"a\n", "topic-missing"),
+        ("@", b'[\n  {"a": 1}\n]\n', "wrong-format"),
+        ("@", b"- topic: old\n  partition: 0\n", "wrong-format"),
+        ("@", b"\0\0\0\0\1\n\2ab\n", "wrong-format"),
+        ("@", b"\x81\xa1a\n\x81\xa1a\x01\n", "wrong-format"),
     ],
-    ids=range(7),
+    ids=range(11),
 )
 def test_a_harmful_load_writes_nothing_unless_its_kind_is_allowed(logctl, load, options, data, kind):
     assert f"--allow {kind}" in load(options, data, 5)
@@ -163,6 +167,7 @@ def test_a_harmful_load_writes_nothing_unless_its_kind_is_allowed(logctl, load, 
     [
         ("", b'{"topic":"old"}\n'),
         ("", b"***\n"),
+        ("", b"\x81\xa1a\x01\n"),
         ("--key-separator ,", b'a,"1",2\n'),
         ("--key-separator :", b'"a":1\n'),
         ("--key-separator '\t'", b'"a"\t1\n'),

@@ -11,7 +11,7 @@ def test_a_secured_node_goes_to_apache_kafka_and_back(folder):
     folder.up("--secure")
     ann = folder.add_user("ann", "secret", "--topic", "open")
     for topic in ("open", "closed"):
-        folder.admin("record", "produce", topic, stdin=b"x\n")
+        folder.admin("record", "produce", topic, "--create", stdin=b"x\n")
     for engine in ("apache", "logctl"):
         folder.manage("down")
         folder.up("--engine", engine, "--timeout", "120s", **environment)

@@ -32,7 +32,7 @@ def findings(monkeypatch, values, subjects, *, obstacle=""):
     monkeypatch.setattr(loaded_ids, "look_up", lambda _, ask, __: (None if obstacle else ask(registry), obstacle))
     session = SimpleNamespace(renewed=lambda: session, _replace=dict)
     ids = loaded_ids.LoadedIds(session, "t", ["key", "value"])
-    refusing = [found.refuses for value in values for found in ids.check(NewRecord(None, value), "old")]
+    refusing = [found.refuses for value in values for found in ids.check(NewRecord(None, value), "old", {})]
     return refusing.count(True), refusing.count(False)
 
 
