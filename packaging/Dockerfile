@@ -16,9 +16,10 @@ RUN python3 -m venv /opt/logctl \
 
 FROM ${BASE_IMAGE}
 # Health checks for apache/kafka often call nc, ps or pgrep. Python's own images have no bytecode of the standard
-# library, which every start would then compile. ssh carries the tunnel of a context.
+# library, which every start would then compile. ssh carries the tunnel of a context, and git shows whether state files
+# are current.
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends netcat-openbsd openssh-client procps \
+    && apt-get install --yes --no-install-recommends git netcat-openbsd openssh-client procps \
     && rm -rf /var/lib/apt/lists/* \
     && python3 -m compileall -q -x '/(test|tests|site-packages)/' \
         "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')" \

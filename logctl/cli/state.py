@@ -200,7 +200,7 @@ def plan_command(
     from logctl.common.collector import collector_paused
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))
-    operation = operation._replace(needs_passwords=False)
+    operation = operation._replace(is_preview=True)
     if fail_on_drift:
         reverting = {
             "--on-drift": operation.on_drift not in (None, "keep"),

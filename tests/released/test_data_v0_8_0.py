@@ -35,13 +35,13 @@ def test_an_export_loads_with_its_exact_bytes(declared):
     assert loaded == [(b"\xff\0", b"=1+1", [("trace", b"a,b")]), (b"gone", None, None)]
 
 
-def test_a_pruned_quota_is_drift_after_the_undo_and_a_deleted_file_is_pruned(declared):
+def test_a_pruned_quota_is_drift_after_the_undo_and_one_command_prunes_a_deleted_file(declared):
     files = declared.folder / "infra"
     check = ("state", "plan", str(files), "--prune", "--fail-on-drift")
     assert declared.run(*check).code == 0
     declared("audit", "undo", declared("audit", "list", "--resource", "quota", "-o", "name").split()[-1], "-y")
     assert declared.run(*check).code == 3
     (files / "mail.yaml").unlink()
-    declared("state", "apply", str(files), "--prune", "--on-drift", "keep", "-y")
+    declared("state", "apply", str(files), "--prune", "--on-drift", "keep", "--take-over", "mail", "-y")
     assert {"letters", "orders"}.intersection(declared("topic", "list", "-o", "name").split()) == {"orders"}
     assert "bob" in declared("quota", "list")

@@ -1,151 +1,116 @@
-"""A seeded story of a repository of state files, of hotfixes, and of the job that applies the branch's head.
+"""A seeded story of two owners with a repository each, whose jobs apply new and old commits, with and without git.
 
-A *cluster* is a dict: the settings of each topic, and {} for each name that starts with READER and has an ACL. A site
-has `read()`, which returns such a dict, `hotfix(name, settings)`, for which None revokes an ACL, and
-`job(path, take_over)`, which returns the warnings.
+The law: no apply removes what only the other owner has declared, or what a newer applied commit declares, and none
+gives back withdrawn access. A job with the newest commit and a working git reaches the files plus the hotfixes.
 """
 
-import copy
 import itertools
+import os
 import random
-import re
-import shutil
+import subprocess
+from unittest.mock import patch
 
-from support.fakes.state_site import write
+from support.fakes.state_site import StateSite, refusals, write
 
-READER = "reader"
-SETTINGS = ("retention.ms", "segment.ms")
-COMMITS = ("add", "add", "edit", "edit", "move", "remove", "remove_file", "rename_file", "rename_owner", "revert")
-
-
-def expected(declared, hotfixes, before):
-    """The model: return the cluster after a job. A hotfix of None is a revoked ACL."""
-    kept = {name: before[name] for name, settings in hotfixes.items() if settings is not None}
-    revoked = {name for name, settings in hotfixes.items() if settings is None}
-    return kept | {name: declared[name] | hotfixes.get(name, {}) for name in declared.keys() - revoked}
+CHECKOUTS = {
+    "full": ["fetch origin", "checkout {}"],
+    "shallow": ["fetch --depth 1 origin +{}:refs/remotes/origin/main", "checkout origin/main"],
+    "detached": ["fetch --depth 1 origin {}", "checkout FETCH_HEAD"],
+    "work tree": ["fetch origin", "worktree add --detach tree {}"],
+}
+_numbers = itertools.count()
 
 
-class RepositoryStory:
-    """`files` has the owner and the entries of each file. The names of all resources end with `suffix`."""
+def git(folder, line):
+    """Run git. Each commit is a minute after the one before."""
+    identity = ("-c", "user.name=a", "-c", "user.email=a@example.invalid", "-c", "commit.gpgsign=false")
+    env = {**os.environ, "GIT_COMMITTER_DATE": f"{1_700_000_000 + 60 * next(_numbers)} +0000"}
+    command = ["git", "-C", folder, *identity, *line.split()]
+    return subprocess.run(command, check=True, capture_output=True, text=True, env=env).stdout.strip()
 
-    def __init__(self, site, folder, seed, suffix=""):
-        self.site, self.folder, self.suffix, self.random = site, folder, suffix, random.Random(seed)
-        self.numbers = itertools.count(10**9)
-        self.names = [f"{kind}{number}{suffix}" for kind in ("topic", READER) for number in range(4)]
-        self.files, self.history, self.hotfixes = {}, [], {}
-        self.applied_owners, self.may_ask = set(), False
 
-    def play(self, jobs, most_commits=1, one_by_one=0.0):
-        """`one_by_one` is the share of the jobs that apply each file alone."""
-        for _ in range(5):
-            self.add()
-        self.job()
-        for _ in range(jobs):
-            for _ in range(self.random.randint(0, most_commits)):  # without a commit, an old job is repeated
-                self.history.append(copy.deepcopy(self.files))
-                getattr(self, self.random.choice(COMMITS))()
-            if self.random.random() < 0.4:
-                self.hotfix()
-            self.job(is_one_by_one=self.random.random() < one_by_one)
-        self.job()
+class Repository:
+    def __init__(self, folder):
+        self.folder = folder
+        folder.mkdir(parents=True)
+        git(folder, "init -b main")
 
-    def new_name(self, kind):
-        return f"{kind}{next(self.numbers) % 10**9}{self.suffix}"
+    def commit(self, owner="shop", topics=(), readers=(), file="kafka/state.yaml", clone=None):
+        """Replace all files with this one, and return the commit."""
+        folder = clone or self.folder
+        git(folder, "rm -rq --ignore-unmatch .")
+        write(folder / file, owner, topics, readers)
+        git(folder, "add .")
+        git(folder, "commit --allow-empty -m change")
+        return git(folder, "rev-parse HEAD")
 
+    def checkout(self, kind="full", commit=None):
+        (folder := self.folder.parent / f"clone{next(_numbers)}").mkdir()
+        for line in ("init -b none", f"remote add origin {self.folder.as_uri()}", *CHECKOUTS[kind]):
+            git(folder, line.format(commit or git(self.folder, "rev-parse HEAD")))
+        return folder / "tree" if kind == "work tree" else folder
+
+
+class _Team:
+    """`jobs`: the owner, the resources and the checkout of each commit. `applied`: the last job that ran."""
+
+    def __init__(self, root, name, dice):
+        self.repository = Repository(root / name / "platform/kafka")
+        self.owner = self.recorded_owner = name
+        self.kind, self.file = dice.choice([*CHECKOUTS]), "state"
+        self.names, self.jobs, self.applied = set(), [], -1
+
+    def push(self):
+        topics, readers = ([name for name in sorted(self.names) if name[0] == kind] for kind in "tr")
+        self.repository.commit(self.owner, topics, readers, f"kafka/{self.file}.yaml")
+        self.jobs.append((self.owner, set(self.names), self.repository.checkout(self.kind) / "kafka"))
+
+    @property
     def declared(self):
-        return {name: settings for _, entries in self.files.values() for name, settings in entries.items()}
+        return self.jobs[self.applied][1] if self.applied >= 0 else set()
 
-    def some_entries(self):
-        return self.random.choice([*self.files.values()])[1]
 
-    def place(self, name, settings):
-        if not self.files or self.random.random() < 0.3:
-            owners = [self.new_name("owner"), *(owner for owner, _ in self.files.values())]
-            self.files[self.new_name("file")] = self.random.choice(owners), {name: settings}
+def play(root, seed, turns):
+    """Play a story, and return the kinds of its refusals. Topics begin with t, and the users of ACLs with r."""
+    dice, site, seen, withdrawn = random.Random(seed), StateSite(), set(), set()
+    teams = [_Team(root, name, dice) for name in ("shop", "mail")]
+    for turn in range(turns):
+        team, other = dice.sample(teams, 2)
+        if not team.jobs or dice.random() < 0.6:
+            team.names ^= {f"{dice.choice('tr')}{dice.randrange(5)}" for _ in range(2)}
+            if dice.random() < 0.7:
+                team.names -= {name for name in other.declared if name[0] == "t"}
+            if dice.random() < 0.15:
+                team.owner = f"{team.owner[:4]}{turn}"
+            team.file = dice.choice(["state", team.file, "other"])
+            team.push()
+        if site.readers and dice.random() < 0.15:
+            withdrawn.add(revoked := dice.choice(sorted(site.readers)))
+            site.readers.remove(revoked)
+        number = len(team.jobs) - 1 if dice.random() < 0.7 else dice.randrange(len(team.jobs))
+        has_git = team.applied < 0 or dice.random() < 0.8
+        (owner, names, path), before = team.jobs[number], {*site.topics, *site.readers}
+        options = {"prunes": True, "on_drift": dice.choice([None, "keep"]), "take_over": [team.recorded_owner]}
+        if number < team.applied or owner == team.recorded_owner:
+            del options["take_over"]
+        with patch.dict(os.environ, {} if has_git else {"PATH": ""}):
+            kinds = refusals(site.apply(path, **options))
+        after, story = {*site.topics, *site.readers}, (seed, turn, kinds)
+        seen |= kinds
+        if number >= team.applied and has_git:
+            is_contested = any(name[0] == "t" for name in names & other.declared)
+            assert ("declared-twice" in kinds, kinds - {"declared-twice", "hotfix-reverted"}) == (
+                is_contested,
+                set(),
+            ), story
+            if not kinds:
+                team.applied, team.recorded_owner = number, owner
+                withdrawn &= team.declared | other.declared
+                assert after >= (team.declared | other.declared) - withdrawn, story
+                assert {name for name in after if name[0] == "r"} <= team.declared | other.declared, story
         else:
-            self.some_entries()[name] = settings
-
-    # -- commits -------------------------------------------------------------------------------------------------------
-
-    def add(self):
-        if (name := self.random.choice(self.names)) not in self.declared():
-            self.place(name, {})
-
-    def edit(self):
-        if topics := [settings for name, settings in self.declared().items() if not name.startswith(READER)]:
-            settings, key = self.random.choice(topics), self.random.choice(SETTINGS)
-            if not settings.pop(key, None) or self.random.random() < 0.5:
-                settings[key] = str(next(self.numbers))
-
-    def remove(self):
-        if entries := self.some_entries():
-            name = self.random.choice([*entries])
-            return name, entries.pop(name)
-        return None
-
-    def move(self):
-        if entry := self.remove():
-            self.place(*entry)
-
-    def remove_file(self):
-        if len(self.files) > 1:
-            del self.files[self.random.choice([*self.files])]
-
-    def rename_file(self):
-        self.files[self.new_name("file")] = self.files.pop(self.random.choice([*self.files]))
-
-    def rename_owner(self):
-        old, new = self.random.choice([*self.files.values()])[0], self.new_name("owner")
-        self.files = {file: (new if owner == old else owner, entries) for file, (owner, entries) in self.files.items()}
-
-    def revert(self):
-        self.files = copy.deepcopy(self.random.choice(self.history[-4:]))
-
-    # -- the cluster ---------------------------------------------------------------------------------------------------
-
-    def hotfix(self):
-        """Set a new value, or grant or revoke an ACL. A return to the applied value would be no hotfix."""
-        cluster, name = self.site.read(), self.random.choice(self.names)
-        if name.startswith(READER) and name not in self.hotfixes:
-            self.hotfixes[name] = None if name in cluster else {}
-        elif name in cluster and not name.startswith(READER):
-            self.hotfixes.setdefault(name, {})[self.random.choice(SETTINGS)] = str(next(self.numbers))
-        else:
-            return
-        print("hotfix", name, self.hotfixes[name])
-        self.site.hotfix(name, self.hotfixes[name])
-
-    def check_out(self):
-        shutil.rmtree(self.folder, ignore_errors=True)
-        paths = []
-        for file, (owner, entries) in self.files.items():
-            readers = [name for name in entries if name.startswith(READER)]
-            topics = {name: settings or None for name, settings in entries.items() if name not in readers}
-            paths.append(write(self.folder / f"{file}.json", owner, topics, readers))
-        return self.random.sample(paths, len(paths))
-
-    def job(self, is_one_by_one=False):
-        """Run the job. It may ask for --take-over only once files were applied alone, or no owner has stayed."""
-        paths, declared, before = self.check_out(), self.declared(), self.site.read()
-        if any(settings is None and name not in declared for name, settings in self.hotfixes.items()):
-            is_one_by_one = False  # only a command that reads the file learns that the revocation was adopted
-        print("one by one" if is_one_by_one else "job", [path.stem for path in paths], self.files)
-        owners = {owner for owner, _ in self.files.values()}
-        self.may_ask |= is_one_by_one or bool(self.applied_owners and owners.isdisjoint(self.applied_owners))
-        self.may_ask |= not self.declared()
-        self.applied_owners = {owner for owner, entries in self.files.values() if entries}
-        for path in paths if is_one_by_one else [self.folder]:
-            asked = re.findall(r"--take-over\s+(\S+)", self.site.job(path))
-            if asked and not is_one_by_one:
-                assert self.may_ask, "the job did not recognise its own files"
-                self.site.job(path, asked)
-            assert before.keys() & declared.keys() <= self.site.read().keys(), "a declared resource was deleted"
-        for name in [name for name in self.hotfixes if name.startswith(READER)]:
-            if (name in declared) == (name in before):  # the files have adopted the hotfix
-                del self.hotfixes[name]
-        self.compare(self.site.read(), expected(declared, self.hotfixes, before), is_one_by_one)
-
-    def compare(self, cluster, model, is_one_by_one):
-        if is_one_by_one:  # no command reads a deleted file, so its resources wait for the job of the folder
-            cluster = {name: settings for name, settings in cluster.items() if name in model}
-        assert cluster == model
+            assert after >= before, story
+            assert site.readers <= before, story
+        assert after >= before & (team.declared | other.declared), story
+        assert after.isdisjoint(withdrawn), story
+    return seen

@@ -35,12 +35,18 @@ def apply(
         bool, Argument("Also delete resources that match a state file's `scope` patterns but are in no state file.")
     ] = False,
     prune: Annotated[
-        bool, Argument("Also remove the resources and settings that these files once declared, and no longer do.")
+        bool, Argument("Also remove the resources and settings that the files' owners once declared, and no longer do.")
     ] = False,
     take_over: Annotated[
         tuple[str, ...],
-        Argument("An owner or a file that is no longer in use. These files inherit what it applied.", "NAME"),
+        Argument("Make these the only files of this owner, or move a resource such as topic/orders to them.", "NAME"),
     ] = (),
+    hotfix: Annotated[
+        bool, Argument("Apply files from anywhere, but remove and record nothing, so that the changes are drift.")
+    ] = False,
+    owner: Annotated[
+        str | None, Argument("Owner of the files of Strimzi and topicctl. Default: the tool's name.", "NAME")
+    ] = None,
     parameters: Annotated[
         Mapping[str, str] | None,
         Argument("Set a parameter of the state files.", "NAME=VALUE", "--parameter", aliases=("-p",)),
@@ -53,10 +59,7 @@ def apply(
     start_groups: StartGroups = None,
     on_drift: Annotated[
         Literal["keep", "refuse", "revert"] | None,
-        Argument(
-            "What to do with values that were changed outside the files since the last apply. Default: revert, but on "
-            "a shared cluster -y refuses a revert that deletes records or gives back withdrawn access."
-        ),
+        Argument("What to do with values that were changed outside the files since the last apply. Default: refuse."),
     ] = None,
     revert_drift: Annotated[
         tuple[str, ...],
@@ -74,6 +77,7 @@ def apply(
     """
     from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.state.imports import ApplyFiles
+    from logctl.admin.state.owners import OwnerOptions
 
     return ApplyFiles(
         files,
@@ -86,5 +90,5 @@ def apply(
         strimzi_users,
         prune=prune,
         reverts=revert_drift,
-        taken_over=take_over,
+        owners=OwnerOptions(take_over, hotfix, owner),
     )

@@ -62,7 +62,5 @@ class Difference(NamedTuple):
     """The topic was deleted and created again since the last apply. `author` has deleted the topic."""
     is_restored: bool = False
     """A restore has created the topic, with fewer partitions than were applied."""
-    is_unmerged: bool = False
-    """An apply from outside the default branch has made the difference."""
     apply_command: str = ""
     """In a drift check, the `state apply` command that reverts this drift when --revert-drift is added."""

@@ -76,7 +76,7 @@ class Step(NamedTuple):
 
 
 class StateFiles(NamedTuple):
-    """What a plan of state files has beyond other plans. The first four fields are stored."""
+    """What a plan of state files has beyond other plans. The first five fields are stored."""
 
     applied: Sequence[Mapping[str, Any]] = ()
     """The last applied values that the plan changes (`journal/applied.py`)."""
@@ -85,6 +85,7 @@ class StateFiles(NamedTuple):
     on_drift: str | None = None
     chosen_reverts: Sequence[str] = ()
     """The names of the records whose drift --revert-drift reverts."""
+    planned_at: str = ""
     drift: tuple[Difference, ...] | None = None
     """The drift that the plan reverts or keeps; None until a stored plan is compared again."""
     edits: tuple[Difference, ...] = ()
@@ -196,6 +197,7 @@ class Plan(NamedTuple):
         aims = dict(self.aims)  # the previous release refuses an unknown field of a plan, but not an unknown aim
         if (files := self.state_files) and (files.applied or files.forgotten or files.on_drift):
             aims["state_files"] = {"applied": files.applied, "forgotten": files.forgotten, "on_drift": files.on_drift}
+            aims["state_files"]["planned_at"] = files.planned_at
         if files and files.chosen_reverts:
             aims["reverted_drift"] = list(files.chosen_reverts)
         if self.allowed:

@@ -79,7 +79,8 @@ def plan_from(document: object, where: str) -> Plan:
 
 def _state_files(node: _Node) -> StateFiles:
     applied = [entry.mapping() for entry in node["applied"].each()]
-    return StateFiles(applied, node["forgotten"].texts(), node["on_drift"].text_or_none())
+    planned_at = node["planned_at"].text_or_none() or ""
+    return StateFiles(applied, node["forgotten"].texts(), node["on_drift"].text_or_none(), planned_at=planned_at)
 
 
 def state_file_owners(title: str) -> list[str]:

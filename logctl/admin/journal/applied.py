@@ -6,10 +6,15 @@ and the cluster is an edit or drift, and what --prune previews; none of its valu
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import hashlib
+import json
+import re
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from operator import itemgetter
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.declarations import DeclarationStore, StoredDeclaration
 from logctl.admin.journal.journal import entry_time
@@ -23,27 +28,13 @@ Values = Mapping[str, str | None]
 """The fields of a resource, such as settings or limits; None stands for a field that is not set."""
 
 
-class Claim(NamedTuple):
-    """An owner's declaration of a resource. `state/locations.py` and `state/owners.py` explain the fields."""
-
-    owner: str
-    source: str = ""
-    """A digest of the command's path and parameters. Release 0.7.0 stores no further field."""
-    tree: str = ""
-    path: str = ""
-    parameters: str = ""
-    group: str = ""
-    heir: str = ""
-    dropped_by: str = ""
-
-
 class Applied(NamedTuple):
     """The last applied values of one resource. `name` is 'KIND/RESOURCE'."""
 
     name: str
     values: Values = MappingProxyType({})
     is_complete: bool = False
-    """The file manages all settings. Release 0.8.0 reads this field, so it is still written."""
+    """The file manages all settings."""
     unconfirmed: Values = MappingProxyType({})
     """The earlier values of the fields that an unfinished apply was changing."""
     declared: Sequence[str] = ()
@@ -51,20 +42,13 @@ class Applied(NamedTuple):
     owner: str = ""
     file: str = ""
     description: str = ""
-    source: str = ""
     at: str = ""
     other_owners: Mapping[str, str] = {}
-    """The further owners that declare the resource, each with its `source`."""
+    """The further owners of an ACL, as keys."""
     dropped: Sequence[str] = ()
     """The fields that the file named earlier, and that may still be set."""
     locations: Mapping[str, Mapping[str, str]] = {}
-    """By owner, the further fields of the claim."""
-    unmerged: Mapping[str, str | None] = {}
-    """The fields that files outside the default branch have changed, with their earlier declared values.
-    `state/unmerged.py` explains this field and the next three."""
-    unmerged_by: str = ""
-    unmerged_versions: Sequence[str] = ()
-    unmerged_branch: str = ""
+    """By owner, where release 0.8.0 has found the declaration."""
     topic_id: str = ""
     """The id that the topic had when an apply last left the topic without drift."""
     has_all_fields: bool = False
@@ -72,26 +56,85 @@ class Applied(NamedTuple):
     subject_version: int = 0
     """The version of a subject that has the declared schema; 0 where unknown."""
 
-    def claims(self) -> list[Claim]:
-        """Return the claims, first that of `owner`."""
-        sources = {self.owner: self.source, **self.other_owners} if self.owner else {}
-        return [Claim(owner, source, **self.locations.get(owner, {})) for owner, source in sources.items()]
+    @property
+    def owners(self) -> list[str]:
+        return [self.owner, *self.other_owners] if self.owner else []
 
-    def with_claims(self, claims: Sequence[Claim]) -> Applied:
-        if list(claims) == self.claims():
-            return self
-        first, *others = claims
-        file = first.path.rpartition("/")[2] or (self.file if first.owner == self.owner else "")
-        locations = {
-            claim.owner: {name: value for name in _LOCATION if (value := getattr(claim, name))} for claim in claims
-        }
-        other_owners = {claim.owner: claim.source for claim in others}
+    def with_owners(self, owners: Sequence[str]) -> Applied:
+        first, *others = owners
         return self._replace(
-            owner=first.owner, source=first.source, file=prose(file), other_owners=other_owners, locations=locations
+            owner=first,
+            file=self.file if first == self.owner else "",
+            other_owners=dict.fromkeys(others, ""),
+            locations={owner: self.locations[owner] for owner in owners if owner in self.locations},
         )
 
 
-_LOCATION: Final = ("tree", "path", "parameters", "group", "heir", "dropped_by")
+class Home(NamedTuple):
+    """Where an owner's files were last applied from (`state/homes.py`). `sources`: paths, each with the parameters."""
+
+    place: str
+    sources: frozenset[str]
+    branch: str = ""
+    commit: str = ""
+    time_s: int = 0
+
+    @property
+    def text(self) -> str:
+        return prose(f"{', '.join(sorted(self.sources))} of {self.place}")
+
+    def entry(self, owner: str) -> Applied:
+        values = self._asdict() | {"sources": "\n".join(sorted(self.sources)), "time_s": str(self.time_s)}
+        return Applied(f"{HOME}{owner}", values, unconfirmed={}, declared=[], dropped=[])
+
+
+def home_of(
+    owner: str,
+    entries: Mapping[str, Applied],
+    names: Collection[str],
+    here: Home,
+    addresses: Sequence[str],
+    *,
+    is_whole: bool,
+) -> Home | None:
+    """Return an owner's recorded home. `names`: the owner's resources.
+
+    Releases before 0.9.0 recorded no home. There it is `here`, unless the resources came from another repository than
+    those at the `addresses`. It has further files, unless those here declare all the resources (`is_whole`)."""
+    if entry := entries.get(f"{HOME}{owner}"):
+        place, sources, branch = (entry.values.get(field) or "" for field in ("place", "sources", "branch"))
+        return Home(place, frozenset(sources.splitlines()), prose(branch), *_commit(entry, "commit", "time_s"))
+    if not names:
+        return None
+    found = [entries[name].locations.get(owner, {}) for name in names]
+    folders = {
+        (one["tree"], one.get("path", "").rpartition("/")[0] or ".", one.get("parameters", ""))
+        for one in found
+        if one.get("tree", "").startswith("git:")
+    }
+    trees = {f"git:{_digest(re.split(r'[/:\\]+', address.rpartition('@')[2])[-2:])}" for address in addresses}
+    records = filter(None, (entries.get(f"commit/{_digest(folder)}") for folder in folders))
+    commit, time_s = max((_commit(record, "id", "time") for record in records), key=itemgetter(1), default=("", 0))
+    if not {tree for tree, _, _ in folders} <= trees:
+        return Home("another repository", _EARLIER)
+    return Home(here.place, here.sources if is_whole and here.sources else here.sources | _EARLIER, "", commit, time_s)
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(json.dumps(value).encode()).hexdigest()[:12]
+
+
+def _commit(entry: Applied, id_field: str, time_field: str) -> tuple[str, int]:
+    """Return the id and the time of a recorded commit; ('', 0) if they are malformed."""
+    found = re.fullmatch(
+        r"([0-9a-f]{40,64}) ([0-9]{1,18})", f"{entry.values.get(id_field)} {entry.values.get(time_field)}"
+    )
+    return (found[1], int(found[2])) if found else ("", 0)
+
+
+HOME: Final = "owner/"
+"""Begins the name of the entry that has an owner's home."""
+_EARLIER: Final = frozenset(["the files that an earlier release has applied"])
 _VALUES: Final = mapping_of(text, nullable(text))
 _SHAPE: Final = object_of(
     {"name": text, "values": _VALUES},
@@ -101,20 +144,27 @@ _SHAPE: Final = object_of(
     unconfirmed=_VALUES,
     declared=list_of(text),
     dropped=list_of(text),
-    locations=mapping_of(text, object_of({}, **dict.fromkeys(_LOCATION, prose))),
+    locations=mapping_of(text, object_of({}, tree=prose, path=prose, parameters=prose)),
     unmerged=_VALUES,
-    unmerged_by=prose,
-    unmerged_versions=list_of(prose),
     owner=text,
     other_owners=mapping_of(text, prose),
-    **dict.fromkeys(("file", "description", "source", "at", "unmerged_branch", "topic_id"), prose),
+    **dict.fromkeys(("file", "description", "at", "topic_id"), prose),
 )
 
 
 def applied_from(entry: Mapping[str, Any]) -> Applied:
-    """Read a stored entry. Raises ValueError."""
-    applied = Applied(**{"unconfirmed": {}, **_SHAPE(entry)})
-    return applied._replace(unmerged_versions=tuple(applied.unmerged_versions))
+    """Read a stored entry. Raises ValueError.
+
+    Release 0.8.0 recorded a hotfix from a working copy, and kept the earlier values in `unmerged`. These count as the
+    applied values, so that the hotfix is drift."""
+    fields = _SHAPE(entry)
+    earlier, applied = fields.pop("unmerged", {}), Applied(**{"unconfirmed": {}, **fields})
+    if not earlier:
+        return applied
+    if earlier.get(EXISTENCE, "") is None:
+        return Applied(applied.name, {}, unconfirmed={}, at=applied.at)
+    values = {field: value for field, value in {**applied.values, **earlier}.items() if value is not None}
+    return applied._replace(values=values, declared=sorted(values.keys() & {*applied.declared, *earlier}))
 
 
 def applied_name(resource: Resource) -> str:

@@ -1,31 +1,31 @@
-"""Reports the drift in a state plan, refuses the reverts that need a decision, and stores the applied values."""
+"""Reads the applied values, reports the drift in a state plan as consequences, and stores the applied values."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from functools import partial
 from typing import Final
 
+from logctl.admin.changes.consequence import Consequence, Severity, warning
 from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.plan_files import state_file_owners
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.applied import APPLIED, Applied, applied_from, applied_name, newest_entries
+from logctl.admin.journal.applied import APPLIED, HOME, Applied, applied_from, applied_name, newest_entries
 from logctl.admin.journal.declarations import identified_cluster
 from logctl.admin.journal.journal import entry_time
 from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.state.authors import Authors, store_earlier_adoptions
 from logctl.admin.state.compared import Compared
-from logctl.admin.state.drift_text import edit_row, kept_warning, refusal, reverted_warning
-from logctl.admin.state.lost_topics import recreation_warnings
+from logctl.admin.state.drift_text import edit_row, kept_warning, recreation_warnings, reverted_warning
+from logctl.admin.state.homes import OUTDATED, UNMERGED
 from logctl.admin.state.pruned import keep_pruned_records
-from logctl.admin.state.remarks import outdated_losses
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
-from logctl.admin.team.field_values import SET, changed_values
+from logctl.admin.team.field_values import changed_values
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.tier.names import TOPIC_SWITCH
@@ -34,63 +34,39 @@ from logctl.wire.primitives import uuid_text
 _RETENTION: Final = ("retention.ms", "retention.bytes", "cleanup.policy", TOPIC_SWITCH)
 
 
-def read_last_applied(
-    session: Session, on_drift: str | None, *, prunes: bool = False, checks_drift: bool = False
-) -> LastApplied | None:
-    """Return the last applied values, or None if they cannot be read.
-    Raises OperationFailed if the operator's choice depends on them."""
-    cluster = session.cluster
-    if not cluster.cluster_id:
-        cluster = identified_cluster(session)
-    protects = on_drift in (OnDrift.KEEP, OnDrift.REFUSE)
+def read_last_applied(session: Session, on_drift: str | None, *, is_needed: bool = False) -> LastApplied | None:
+    """Return the last applied values. If they cannot be read, return None for an apply that reverts all drift, unless
+    they are needed otherwise, and else raise OperationFailed."""
+    cluster = session.cluster if session.cluster.cluster_id else identified_cluster(session)
     try:
         if (outage := APPLIED.outage(cluster)) and not isinstance(outage, AccessDenied):
             raise OperationFailed(outage.message)
         stored = APPLIED.stored(cluster)
     except OperationFailed as error:
-        if prunes:
-            message = f"what the files once declared is unknown without the last applied values: {error.with_hint()}"
-            raise OperationFailed(message, "repeat the command when they can be read, or leave out --prune") from None
-        message = f"edits and drift cannot be separated without the last applied values: {error.with_hint()}"
-        if checks_drift:
-            raise OperationFailed(message, "repeat the command when they can be read") from None
-        if protects:
-            raise OperationFailed(
-                message, "repeat the command when they can be read, or add --on-drift revert"
-            ) from None
+        message = f"owners, edits and drift are unknown without the last applied values: {error.with_hint()}"
+        if is_needed or on_drift != OnDrift.REVERT:
+            hint = "repeat the command when they can be read; --on-drift revert, without a removal, needs none"
+            raise OperationFailed(message, hint) from None
         cluster.warn_operator(message)
         return None
-    unshared: set[str] = set()
-    if not outage and is_shared(cluster):
-        unshared = {entry.name for entry, author in stored if author is None}
-    return LastApplied(
-        newest_entries(stored), partial(Authors, session), unshared, keeps_unrecorded=protects and is_shared(cluster)
-    )
+    unshared = {entry.name for entry, author in stored if author is None and not outage and is_shared(cluster)}
+    protects = on_drift in (OnDrift.KEEP, OnDrift.REFUSE) and is_shared(cluster)
+    return LastApplied(newest_entries(stored), partial(Authors, session), unshared, protects, bool(outage))
 
 
 def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
-    """Return the plan with its drift as consequences. Raises Declined for a revert that --on-drift forbids."""
+    """Return the plan with its drift as consequences. A revert that no option has chosen is harm."""
     files = plan.state_files or StateFiles()
-    drift = files.drift
-    if drift is None:
-        drift = _drift_of_saved_plan(plan, files, session)
-    if files.on_drift is None:
-        plan = plan.with_consequences(outdated_losses(plan))
+    if (drift := files.drift) is None:
+        plan, drift = _saved_plan_compared(plan, files, session)
     if not drift:
         return plan
-    reverted = [entry for entry in drift if not entry.is_kept]
-    undecided = [entry for entry in reverted if not entry.is_chosen]
-    if undecided and files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
-        raise refusal("the plan would revert drift", undecided)
-    at_risk = plan.topics_losing_records
-    harms = {entry: _harm(entry, at_risk) for entry in reverted}
-    unchosen = {entry for entry, harm in harms.items() if harm and not entry.is_chosen}
-    is_refused = bool(unchosen) and files.on_drift is None and is_shared(session.cluster)
+    harms = {entry: _harm(entry, plan.topics_losing_records) for entry in drift if not entry.is_kept}
     warnings = [
-        reverted_warning(entry, harms[entry], is_refused=is_refused and entry in unchosen)
-        for entry in sorted(reverted, key=lambda entry: not harms[entry])
+        reverted_warning(entry, harms[entry], is_refused=not entry.is_chosen and files.on_drift != OnDrift.REVERT)
+        for entry in sorted(harms, key=lambda entry: not harms[entry])
     ]
-    edits = map(edit_row, files.edits if reverted else ())
+    edits = map(edit_row, files.edits if harms else ())
     kept_fields: dict[Resource, list[str]] = {}
     for entry in (entry for entry in drift if entry.is_kept):
         kept_fields.setdefault(entry.resource, []).append(entry.field)
@@ -104,34 +80,19 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
 
 
 def _harm(drift: Difference, at_risk: Collection[str]) -> str:
-    """Return what the revert does that -y does not confirm; else ''. --delete asks for the deletion of a stray topic,
-    but a topic that a colleague's unmerged files declare is no stray."""
-    if drift.resource.kind == "topic":
-        is_declared_retention = drift.field in _RETENTION and bool(drift.where)
-        is_unmerged_topic = drift.field == EXISTENCE and drift.is_unmerged
-        if (is_declared_retention or is_unmerged_topic) and drift.resource.name in at_risk:
-            return "deletes records"
-    elif drift.author and _withdraws_access(drift):
-        return "gives back withdrawn access"
-    return ""
-
-
-def _withdraws_access(drift: Difference) -> bool:
-    """Whether the drift is an added deny ACL, or a removed allow ACL, user or password."""
+    """Return what a revert does to records or access; else ''."""
     kind, name = drift.resource
-    if kind == "acl" and name.startswith("deny "):
-        return drift.present == SET
-    return kind in ("acl", "user") and drift.present is None
+    if kind == "topic":
+        return "deletes records" if name in at_risk and drift.field in (*_RETENTION, EXISTENCE) else ""
+    was_withdrawn = (drift.present is not None) == name.startswith("deny ")
+    return "gives back withdrawn access" if kind in ("acl", "user") and was_withdrawn else ""
 
 
-def _drift_of_saved_plan(plan: Plan, files: StateFiles, session: Session) -> tuple[Difference, ...]:
-    """Compare the values that the plan replaces, which the cluster is known to have still."""
+def _saved_plan_compared(plan: Plan, files: StateFiles, session: Session) -> tuple[Plan, tuple[Difference, ...]]:
+    """Return the plan with the objections to its apply, and its drift. The cluster still has the replaced values."""
     began_s = time.monotonic()
-    if not plan.changes or plan.wants.needs_no_broker:
-        return ()
-    last = read_last_applied(session, files.on_drift)
-    if not last:
-        return ()
+    if not plan.changes or plan.wants.needs_no_broker or not (last := read_last_applied(session, files.on_drift)):
+        return plan, ()
     owners, known = state_file_owners(plan.title), {entry.owner for entry in last.entries.values()}
     owner = min(owners, key=known.__contains__)
     resources = []
@@ -146,7 +107,25 @@ def _drift_of_saved_plan(plan: Plan, files: StateFiles, session: Session) -> tup
         for entry in comparison.drift()
     )
     session.deadline.extend(time.monotonic() - began_s)
-    return drift
+    reviewed = [one._replace(severity=Severity.WARNING) if one.kind == UNMERGED else one for one in plan.consequences]
+    return plan._replace(consequences=(*reviewed, *_later_applies(plan, files, last))), drift
+
+
+def _later_applies(plan: Plan, files: StateFiles, last: LastApplied) -> Iterator[Consequence]:
+    """Yield the refusal of a saved plan whose owners or resources another apply has recorded since."""
+    planned = {str(entry.get("name")): entry for entry in files.applied}
+    names = {*planned, *files.forgotten, *(HOME + owner for owner in state_file_owners(plan.title))}
+    for name in sorted(names & last.entries.keys()) if files.planned_at else ():
+        entry, own = last.entries[name], planned.get(name, {})
+        is_own = [own.get(field) for field in ("values", "owner", "declared")] == [
+            entry.values,
+            entry.owner,
+            [*entry.declared],
+        ]
+        if entry.at > files.planned_at and not is_own:
+            message = f"{name.replace('/', ' ', 1)} was applied at {entry.at}, after this plan was made"
+            yield warning(OUTDATED, message, "make a new plan")
+            return
 
 
 def _store(plan: Plan, session: Session, *, has_succeeded: bool) -> None:

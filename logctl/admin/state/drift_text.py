@@ -8,6 +8,9 @@ from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Urgency, note, warning
 from logctl.admin.changes.drift import EXISTENCE, ITERATIONS, LATEST_VERSION, PASSWORD, Author, Difference, OnDrift
+from logctl.admin.contexts.protection import only_backup_store
+from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
@@ -15,17 +18,15 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL
 from logctl.admin.team.field_values import OPTIONAL, PRIVATE
 from logctl.common.advice import Command
-from logctl.common.errors import Declined
 from logctl.common.patterns import matches
 from logctl.common.system.shell_words import quote
 
 REVERTIBLE_ADDITIONS: Final = ("topic", "quota", "user")
 """The kinds of which --revert-drift removes an added field. Services plan before the drift is known."""
 _CHOICES: Final = (
-    "a new plan with --on-drift keep applies only the files' edits, and prints the lines that adopt the drift; "
+    "--on-drift keep applies only the files' edits, and prints the lines that adopt the drift; "
     "--revert-drift KIND/NAME reverts the drift of one resource, and --on-drift revert that of all declared values"
 )
-_SHOWN: Final = 20
 _FOREIGN_SETTINGS: Final = {STRIMZI: "`spec.config`", TOPICCTL: "`spec.settings`"}
 _SECTIONS: Final = {"topic": "`configs`", "quota": "`limits`", "user": "`mechanisms`"}
 _WHY_KEPT: Final[dict[str | None, str]] = {
@@ -48,7 +49,7 @@ def drift_sentence(drift: Difference) -> str:
         text = f"{subject} was {'created' if present else 'deleted'}"
     else:
         text = f"{resource} got {field}={present}" if present is not None else f"{resource} lost {field}"
-    who = by_whom(author) if author else "outside the files"
+    who = _by_whom(author) if author else "outside the files"
     if drift.is_recreated:
         who = "when the topic was deleted and created again"
     elif drift.is_restored:
@@ -57,7 +58,7 @@ def drift_sentence(drift: Difference) -> str:
     return with_units(f"{text} {who}{wanted}")
 
 
-def by_whom(author: Author) -> str:
+def _by_whom(author: Author) -> str:
     return f"by {author_text(author._asdict())} at {author.at}, in change {author.id}"
 
 
@@ -86,7 +87,7 @@ def version_advice(subject: str, latest: int, declared: int, where: str) -> str:
 
 def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Consequence:
     message = f"this plan reverts drift{harm and f', which {harm}'}: {drift_sentence(drift)}"
-    advice = _CHOICES if is_refused else "" if drift.is_chosen else "--on-drift keep leaves drift"
+    advice = _CHOICES if is_refused else ""
     return warning("hotfix-reverted" if is_refused else "changes-reverted", message, advice, **_fields(drift))._replace(
         urgency=Urgency.FIRST if harm else Urgency.USUAL
     )
@@ -112,7 +113,7 @@ def kept_warning(
     elif _is_version(drift):
         advice = version_advice(drift.resource.name, int(drift.present or 0), int(drift.declared or 0), drift.where)
     elif drift.is_recreated:
-        advice = ""  # `lost_topics.py` advises once for the topic
+        advice = ""  # `recreation_warnings` advises once for the topic
     elif _has_added_partitions(drift):
         advice = f"partitions cannot be removed, so {_adoption(drift)}"
     elif drift.is_restored:
@@ -182,14 +183,6 @@ def _names(drift: Difference) -> tuple[str, str]:
     return applied_name(drift.resource), drift.resource.name
 
 
-def refusal(reason: str, drift: Sequence[Difference]) -> Declined:
-    """Return the error of an apply that needs a decision about this drift."""
-    summary, sentences = f"nothing was changed, because {reason}", [*map(drift_sentence, drift)]
-    error = Declined(f"{summary}: {join_names(sentences, _SHOWN)}", _CHOICES)
-    error.lines = (summary, *sentences)
-    return error
-
-
 def _fields(drift: Difference) -> dict[str, Any]:
     return {
         "resource": drift.resource._asdict(),
@@ -231,3 +224,19 @@ def _adopting_edit(drift: Difference) -> str:
         return f"remove `{field}` from {section} at {where}"
     value = drift.present if drift.present.lstrip("-").isdecimal() else json.dumps(drift.present)
     return f"write `{field if _is_about_existence(drift) else f'{field}: {value}'}` in {section} at {where}"
+
+
+def recreation_warnings(drift: Sequence[Difference], session: Session) -> Iterator[Consequence]:
+    """Yield a warning for each topic that was deleted and created again. Only the operator's own store is named,
+    because a journal can be forged."""
+    for topic, author in {entry.resource: entry.author for entry in drift if entry.is_recreated}.items():
+        store = only_backup_store(session.target, session.connection_settings)
+        restore = Command(t"backup restore {['--store', store] if store else []} --topic {topic.name} --replace")
+        where = "" if store else f", with the store in {BACKUP_STORE_VARIABLE}"
+        yield warning(
+            "topic-recreated",
+            f"{topic} was deleted{f' {_by_whom(author)},' if author else ''} and created again, perhaps by a producer",
+            f"if a backup has its earlier records{where}, stop the topic's clients and run {restore}; "
+            f"--revert-drift topic/{topic.name} brings back only the declared partitions and settings",
+            topic=topic.name,
+        )._replace(urgency=Urgency.FIRST)

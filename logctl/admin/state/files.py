@@ -53,7 +53,15 @@ from logctl.admin.state.entries import (
     read_topic,
     read_user,
 )
-from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, file_matches, tool_of, unread_users
+from logctl.admin.state.foreign_topics import (
+    STRIMZI,
+    ForeignTopics,
+    file_matches,
+    refuse_kafka_gitops,
+    refuse_terraform,
+    tool_of,
+    unread_users,
+)
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.scope_patterns import ScopeIndex, scope_findings
@@ -86,10 +94,6 @@ class Item(NamedTuple):
     @property
     def where(self) -> str:
         return self.entry.where
-
-    @property
-    def is_of_other_tool(self) -> bool:
-        return self.owner in (STRIMZI, TOPICCTL)
 
     def __str__(self) -> str:
         return f"{noun_of(self.kind)} {self.wanted}"
@@ -139,10 +143,11 @@ class OwnerScope(NamedTuple):
 
 
 class Owner(NamedTuple):
-    """An owner with the scopes of its documents."""
+    """An owner with the scopes and the files of its documents."""
 
     name: str
     scopes: tuple[OwnerScope, ...]
+    files: frozenset[str] = frozenset()
 
     def patterns(self, kind: str) -> list[Any]:
         return [pattern for scope in self.scopes for pattern in scope.of(kind) or ()]
@@ -175,7 +180,6 @@ class Declared(NamedTuple):
     checks_drift: bool = False
     """The plan also compares what no apply would revert."""
     unmanaged: tuple[OwnerScope, ...] = ()
-    parameters: Mapping[str, Any] = {}
     reads_users: bool = False
     kafka_users: Mapping[tuple[str, str], KafkaUser] = {}
     skipped: str = ""
@@ -241,6 +245,7 @@ def load_state(
     strimzi_users: bool = False,
 ) -> Declared:
     """Return what the files, and those in the folders, declare. Raises UsageError that names file, line and field."""
+    refuse_terraform(paths)
     files = files_of(paths)
     documents = list(_documents(files, parameters or {}, attempt))
     if deletes or prunes:
@@ -248,17 +253,16 @@ def load_state(
     if prunes:
         _refuse_empty_files(files, documents)
     declared = declared_in(documents, files, attempt, strimzi_users=strimzi_users)
-    declared = declared._replace(removals=Removals(deletes, prunes), parameters=parameters or {})
+    declared = declared._replace(removals=Removals(deletes, prunes))
     if unread := _in_subfolders(paths, files, parameters or {}, deletes or prunes):
         warning = f"subfolders are not read: {join_names(list(unread))}; to apply these files, name their folders too"
-        items = sorted((item for items in unread.values() for item in items), key=lambda item: item.is_of_other_tool)
-        in_subfolders = {(item.kind, str(item.wanted)): item for item in items}
-        if deletes:
-            warning += "; --delete treats the resources in logctl's unread state files as undeclared"
+        in_subfolders = {(item.kind, str(item.wanted)): item for items in unread.values() for item in items}
         declared = declared._replace(warnings=(*declared.warnings, warning), in_subfolders=in_subfolders)
         declared = declared._replace(skipped=declared.skipped or "the files in subfolders were skipped")
-        if (deletes or prunes) and strimzi_users:
-            declared = declared._replace(kafka_users={**unread_users(unread), **declared.kafka_users})
+    if deletes or (prunes and strimzi_users):
+        below = (one for file in unread if file_matches(file, r"kind\W+KafkaUser") for one in read_documents(file))
+        skipped = {**unread_users(below), **unread_users(() if strimzi_users else documents)}
+        declared = declared._replace(kafka_users={**skipped, **declared.kafka_users})
     if not declared.owners:
         message = f"no topics, ACLs or other resources are declared in {', '.join(files)}"
         raise UsageError(message, "; ".join(declared.warnings))
@@ -276,19 +280,19 @@ def _in_subfolders(
             suffix = file.suffix.lower()
             is_hidden = any(part.startswith(".") for part in file.relative_to(folder).parts)
             if suffix in (".yaml", ".yml", ".json") and not is_hidden and file.resolve() not in read:
-                items = items_if_valid(str(file), given, deletes)
+                items = _items_if_valid(str(file), given, deletes)
                 if items or suffix != ".json" or file_matches(str(file), r"kind\W+KafkaUser"):
                     unread[str(file)] = items
     return unread
 
 
-def items_if_valid(file: str, given: Mapping[str, Any], deletes: bool = False) -> list[Item]:
-    """Return what a file declares. With `deletes`, raises UsageError for an invalid file of Strimzi or topicctl."""
+def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[Item]:
+    """Return what a file declares. With `deletes`, raises UsageError for an invalid file that may declare topics."""
     try:
         return list(declared_in(_documents([file], given, allows_unknown=True)).items)
     except UsageError as error:
-        if deletes and file_matches(file, r"(?m)^meta:|kind\W+KafkaTopic"):
-            hint = "--delete could delete this file's topics: repair the file, or name the files to apply"
+        if deletes and file_matches(file, r"(?m)^meta:|^owner:|kind\W+KafkaTopic"):
+            hint = "the apply could delete this file's topics: repair the file, or name the files to apply"
             raise UsageError(error.message, hint) from error
         return []
 
@@ -352,19 +356,24 @@ def declared_in(
     items: list[Item] = []
     scopes: dict[str, list[OwnerScope]] = {}
     sections: set[tuple[str, str]] = set()
+    files_by_owner: dict[str, set[str]] = {}
     unmanaged: list[OwnerScope] = []
     foreign = ForeignTopics(reads_users=strimzi_users)
     for document in documents:
         if tool := tool_of(document):
+            files_by_owner.setdefault(tool, set()).add(document.file)
             with attempt():
                 for wanted, position in foreign.read(document):
                     items.append(_foreign_item(wanted, tool, position))
                     scopes.setdefault(tool, [])
+                    sections.add((tool, items[-1].kind))
             if foreign.users:
                 scopes.setdefault(STRIMZI, [])
+                sections.update((STRIMZI, kind) for kind in ("acls", "quotas", "users"))
             continue
         fields = {name: value for name, value in document.pairs().items() if not value.is_null}
         with attempt():
+            refuse_kafka_gitops(document)
             document.fields((*_FIELDS, "parameters"))
         owner, scope = document.file, OwnerScope({})
         with attempt():
@@ -372,11 +381,12 @@ def declared_in(
             scope = _scope(fields["scope"]) if "scope" in fields else scope
             unmanaged += [_scope(fields["unmanaged"])] if "unmanaged" in fields else []
         scopes.setdefault(owner, []).append(scope)
+        files_by_owner.setdefault(owner, set()).add(document.file)
         for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
             with attempt():
                 items += _items(kind, fields[kind], owner, attempt) if kind in fields else ()
         sections.update((owner, kind) for kind in KINDS if kind in fields)
-    owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
+    owners = tuple(Owner(name, tuple(theirs), frozenset(files_by_owner[name])) for name, theirs in scopes.items())
     declared = Declared(tuple(_without_overlaps(items)), owners, tuple(files), frozenset(sections), foreign.warnings)
     indexes = {kind: ScopeIndex({owner.name: owner.patterns(kind) for owner in owners}) for kind in KINDS}
     declared = declared._replace(indexes=indexes, unmanaged=tuple(unmanaged), reads_users=strimzi_users)
@@ -423,7 +433,7 @@ def _refuse_conflicts(declared: Declared, attempt: Attempt) -> None:
         if not (isinstance(item.wanted, DeclaredTopic) and item.wanted.is_skipped):
             declarations.setdefault((item.kind, thing_of(item.wanted)), []).append(item)
     limited = {(owner.name, kind): owner for owner in declared.owners for kind in KINDS if owner.limits(kind)}
-    samples = cache(declared.scope_samples)
+    samples, spellings = cache(declared.scope_samples), dict[str, str]()
     for (kind, thing), items in declarations.items():
         first = {item.owner: item for item in (reversed(items) if kind == "acls" else items[:1])}
         claimants = dict.fromkeys(declared.claimants(kind, thing))
@@ -439,6 +449,11 @@ def _refuse_conflicts(declared: Declared, attempt: Attempt) -> None:
                     raise _outside_own_scope(item)
                 if other is not None:
                     raise _in_other_scope(item, other)
+                if (
+                    kind == "topics"
+                    and (twin := spellings.setdefault(str(thing).replace(".", "_"), str(thing))) != thing
+                ):
+                    raise UsageError(f"{item.where}: {item} collides with {twin}: Kafka treats '.' and '_' as equal")
 
 
 def _declared_twice(item: Item, before: Item) -> UsageError:

@@ -6,21 +6,18 @@ import json
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
 from decimal import Decimal
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
-from logctl.admin.acls.kept_access import planned_rules
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.consequence import Consequence, Urgency, warning
-from logctl.admin.changes.documents import Value, read_documents
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.documents import Value
 from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import Quota
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
-from logctl.admin.state.strimzi_users import USERS_OPTION, KafkaUser, KafkaUsers, declared_access, user_key
+from logctl.admin.state.strimzi_users import USERS_OPTION, KafkaUser, KafkaUsers, declared_access
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 
 STRIMZI: Final = "strimzi"
@@ -46,6 +43,27 @@ def tool_of(document: Value) -> str | None:
     if names & {"apiVersion", "kind"} or _is_kustomization(document):
         return STRIMZI
     return TOPICCTL if "meta" in names else None
+
+
+def _unread_format(tool: str) -> str:
+    export = Command(t"state export --owner NAME")
+    return f"logctl does not read the files of {tool}, but {export} writes a state file of what the cluster has"
+
+
+def refuse_terraform(paths: Iterable[str]) -> None:
+    """Raise UsageError for a file of Terraform, and for a folder that has such files and no state file."""
+    for path in map(Path, paths):
+        suffixes = {file.suffix.lower() for file in path.glob("*")} if path.is_dir() else {path.suffix.lower()}
+        if suffixes & {".tf", ".tofu", ".tfstate"} and suffixes.isdisjoint((".yaml", ".yml", ".json")):
+            raise UsageError(f"{path}: {_unread_format('Terraform')}")
+
+
+def refuse_kafka_gitops(document: Value) -> None:
+    """Raise UsageError for a document without an owner that has the sections of kafka-gitops."""
+    fields = document.pairs()
+    has_named_topics = "topics" in fields and fields["topics"].is_mapping
+    if "owner" not in fields and (has_named_topics or fields.keys() & {"services", "customServiceAcls"}):
+        raise UsageError(f"{document.where}: {_unread_format('kafka-gitops')}")
 
 
 def _is_kustomization(document: Value) -> bool:
@@ -109,6 +127,8 @@ class ForeignTopics:
         elif kind in ("KafkaUser", "KafkaUserList") and is_strimzi:
             self._has_unread_users = True
             self._omit(resource, f"{kind} of {version} is not applied: add {USERS_OPTION} for its ACLs and quotas")
+        elif "jikkou" in version:
+            self._omit(resource, _unread_format("jikkou"))
         else:
             for name in self._kinds:
                 if kind != name and get_close_matches(kind.lower(), [name.lower()], cutoff=0.9):
@@ -179,39 +199,16 @@ class ForeignTopics:
         yield DeclaredTopic(meta["name"].text(), *counts, configs, throttle_mb and throttle_mb * 10**6, batch), document
 
 
-def unread_users(files: Iterable[str]) -> KafkaUsers:
-    """Return the KafkaUsers of files that are not applied, as skipped. Raises UsageError if such a file is invalid."""
-    users: dict[tuple[str, str], KafkaUser] = {}
-    for file in (file for file in files if file_matches(file, r"kind\W+KafkaUser")):
-        reader = ForeignTopics(reads_users=True)
-        try:
-            for document in filter(tool_of, read_documents(file)):
-                list(reader.read(document))
-        except UsageError as error:
-            hint = "--delete could delete the access of this file's users: repair the file, or name the files to apply"
-            raise UsageError(error.message, hint) from error
-        users |= {key: user._replace(is_skipped=True) for key, user in reader.users.items()}
-    return users
-
-
-def skipped_user_losses(plan: Plan, files: Iterable[str], remark: str) -> Iterator[Consequence]:
-    """Yield a warning if the plan deletes ACLs, quotas or passwords of KafkaUsers that were not read.
-    `remark`: the `ForeignTopics.remark` of the files."""
-    if USERS_OPTION not in remark:
-        return
-    deleted = [user_key("acls", rule) for rule in planned_rules(plan, "acl.revoke")]
-    for (kind, name), _, after in plan.changes:
-        if kind in ("quota", "user") and (after is None or None in after.get("limits", {}).values()):
-            deleted.append(user_key(f"{kind}s", name))
-    users: KafkaUsers = {}
-    with suppress(UsageError):  # without the option, an invalid KafkaUser does not stop the plan
-        users = unread_users(files)
-    names = sorted({users[key].name for key in deleted if key in users})
-    if names or (deleted and not users):
-        message = f"--delete {'deletes' if names else 'may delete'} ACLs, quotas or passwords of skipped KafkaUsers"
-        message += f": {', '.join(names)}" if names else ""
-        advice = f"add {USERS_OPTION} to keep what the KafkaUser documents declare"
-        yield warning("skipped-users-lose-access", message, advice, users=names)._replace(urgency=Urgency.FIRST)
+def unread_users(documents: Iterable[Value]) -> KafkaUsers:
+    """Return the KafkaUsers of documents that are not applied, as skipped. Raises UsageError for an invalid one."""
+    reader = ForeignTopics(reads_users=True)
+    try:
+        for document in filter(tool_of, documents):
+            list(reader.read(document))
+    except UsageError as error:
+        hint = "--delete could delete the access of this file's users: repair the file, or name the files to apply"
+        raise UsageError(error.message, hint) from error
+    return {key: user._replace(is_skipped=True) for key, user in reader.users.items()}
 
 
 def file_matches(file: str, pattern: str) -> bool:

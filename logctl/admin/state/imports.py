@@ -14,25 +14,23 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.declarations import identified_cluster
+from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.restoring.unfinished import topics_with_interim_settings
-from logctl.admin.state.commits import read_commits, with_forks_as_clones
 from logctl.admin.state.compared import Compared, declaring_drift
 from logctl.admin.state.drift_guard import read_last_applied
 from logctl.admin.state.drift_text import with_decisions
 from logctl.admin.state.files import KINDS, SECTIONS, Declared, load_state, noun_of, read_acls, read_quotas, resource_of
+from logctl.admin.state.homes import GivenFiles
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import KindPlan, compared_undeclared, empty_kind_plan
-from logctl.admin.state.locations import FileLocations
-from logctl.admin.state.owners import Ownership
+from logctl.admin.state.owners import OwnerOptions, Ownership
 from logctl.admin.state.plan import ApplyState, ServiceOperations
-from logctl.admin.state.remarks import is_first_apply
 from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.unfinished_signs import may_have_unfinished_work
-from logctl.admin.state.unmerged import read_checkout
 from logctl.admin.team.field_values import SET
 from logctl.admin.team.left_settings import reopening_command
 from logctl.admin.team.temporary_settings import TemporarySettings, read_temporary_settings
@@ -81,7 +79,7 @@ class ImportQuotaFile(NamedTuple):
 class ApplyFiles(NamedTuple):
     """Make the cluster what state files declare. `delete`: also delete what lies undeclared in their scopes.
     `prune`: also remove what the files have dropped.
-    `needs_passwords`: those of services and of users to be created must be readable now."""
+    `is_preview`: the plan is only reviewed, so it needs neither passwords nor merged files."""
 
     paths: tuple[str, ...]
     delete: bool
@@ -91,10 +89,10 @@ class ApplyFiles(NamedTuple):
     start_groups: str = "all"
     on_drift: str | None = None
     strimzi_users: bool = False
-    needs_passwords: bool = True
+    is_preview: bool = False
     prune: bool = False
     reverts: tuple[str, ...] = ()
-    taken_over: tuple[str, ...] = ()
+    owners: OwnerOptions = OwnerOptions()
     checks_drift: bool = False
     """The plan lists all drift, and fails without the last applied values. `as_drift_check` sets this field."""
 
@@ -103,8 +101,10 @@ class ApplyFiles(NamedTuple):
         return self._replace(checks_drift=True, on_drift=OnDrift.KEEP, reverts=(), set_passwords=False)
 
     def check(self) -> None:
-        """Do nothing, because only `resolve` reads the files, which may include stdin."""
+        """Check the options. Only `resolve` reads the files, which may include stdin."""
         self.move_limits.check()
+        if self.owners.is_hotfix and self.owners.taken_over:
+            raise UsageError("--hotfix records nothing, and cannot be combined with --take-over")
 
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
@@ -122,25 +122,22 @@ class ApplyFiles(NamedTuple):
         state = state._replace(temporary=temporary, reopening=partial(reopening_command, session))
         last = ownership = None
         if self._needs_record(declared):
-            prunes = self.prune or bool(self.taken_over)
-            last = read_last_applied(session, self.on_drift, prunes=prunes, checks_drift=self.checks_drift)
+            is_needed = any((self.prune, self.delete, self.owners.taken_over))
+            last = read_last_applied(session, self.on_drift, is_needed=is_needed)
         if last:
-            locations = FileLocations(self.paths, declared.files, self.parameters)
-            locations = with_forks_as_clones(locations, declared, last.entries)
-            ownership = Ownership(declared, last.entries, locations, self.taken_over)
+            given = GivenFiles(self.paths, self.parameters, is_shared=is_shared(session.cluster))
+            ownership = Ownership(declared, last.entries, given, self.owners)
+            session.deadline.renew()  # git may have taken long
             if self.checks_drift:
-                _require_earlier_apply(ownership, last)
-            checkout = read_checkout(locations, is_outside=bool(ownership.repository_claims))
-            last = last._replace(checkout=checkout, commits=read_commits(locations, declared, last.entries))
-            asked = declared.removals._replace(overrules_others=self.on_drift == OnDrift.REVERT)
-            declared = declared._replace(removals=ownership.removals(asked))
+                _require_earlier_apply(ownership)
+            declared = declared._replace(removals=ownership.removals(declared.removals))
             state = state._replace(hidden_topics=_hidden_topics(session, declared))
         services = self._services(session, declared)
         if last and ownership and services and self.on_drift == OnDrift.KEEP:
             services = self._keeping_drift(session, declared, services, last, ownership)
         state = state._replace(declared=declared, services=services, last_applied=last, ownership=ownership)
         state = state._replace(on_drift=self.on_drift, reverts=self.reverts, command=self._command())
-        return state._replace(has_password=refuse_unreadable, needs_passwords=self.needs_passwords)
+        return state._replace(has_password=refuse_unreadable, is_preview=self.is_preview)
 
     def explain_denial(self, error: AccessDenied, session: Session) -> None:
         """Add all rights that the plan lacks to the error. The files are read again, which stdin does not allow."""
@@ -154,9 +151,11 @@ class ApplyFiles(NamedTuple):
     def _command(self) -> str:
         """Return the command that applies these files, with the options that decide what the command changes."""
         switches = {"--prune": self.prune, "--delete": self.delete, "--strimzi-users": self.strimzi_users}
+        switches["--hotfix"] = self.owners.is_hotfix
         values = {
             "--parameter": [f"{name}={value}" for name, value in self.parameters.items()],
-            "--take-over": self.taken_over,
+            "--take-over": self.owners.taken_over,
+            "--owner": [self.owners.of_other_tools] if self.owners.of_other_tools else [],
             "--on-drift": [self.on_drift] if self.on_drift else [],
             "--revert-drift": self.reverts,
         }
@@ -167,8 +166,8 @@ class ApplyFiles(NamedTuple):
     def _declared(self) -> Declared:
         return load_state(
             self.paths,
-            deletes=self.delete,
-            prunes=self.prune,
+            deletes=self.delete and not self.owners.is_hotfix,
+            prunes=self.prune and not self.owners.is_hotfix,
             parameters=self.parameters,
             strimzi_users=self.strimzi_users,
         )
@@ -177,7 +176,7 @@ class ApplyFiles(NamedTuple):
         """Whether the applied values are read. Files with only the sections of services need no broker."""
         kinds = {kind for kind in (*KINDS, *SECTIONS) if declared.concerns(kind)}
         is_for_services = bool(kinds) and kinds <= SECTIONS.keys()
-        options = (self.on_drift, self.prune, self.reverts, self.taken_over)
+        options = (self.on_drift, self.prune, self.reverts, *self.owners)
         return not is_for_services or any(options)
 
     def _services(self, session: Session, declared: Declared) -> ServiceOperations | None:
@@ -190,7 +189,7 @@ class ApplyFiles(NamedTuple):
             kinds = [name for name, section in SECTIONS.items() if section.module == module]
             try:
                 add = declaration(module, StateFormat).add_operations
-                add(operations, session, declared, needs_secrets=self.needs_passwords)
+                add(operations, session, declared, needs_secrets=not self.is_preview)
             except LogctlError as error:
                 if any(declared.of(kind) or declared.scoped(kind) for kind in kinds):
                     raise
@@ -219,14 +218,12 @@ class ApplyFiles(NamedTuple):
         return keeping._replace(compared=operations.compared)
 
 
-def _require_earlier_apply(ownership: Ownership, last: LastApplied) -> None:
-    """Raise OperationFailed if neither the files nor any of their resources has a recorded apply."""
-    if is_first_apply(ownership, last):
+def _require_earlier_apply(ownership: Ownership) -> None:
+    if not ownership.was_applied:
         raise OperationFailed(
-            "drift cannot be found, because no apply of these files is recorded",
-            f"review {Command('state plan')} without --fail-on-drift, and adopt hotfixes before you apply the files: "
-            "the first apply, also after a restore, gives back access that a hotfix has withdrawn; another machine "
-            f"sees an apply only with a shared journal and the rights of {Command('acl preset team')}",
+            "drift cannot be found, because no apply of these owners is recorded",
+            f"review {Command('state plan')} without --fail-on-drift, and adopt hotfixes before you apply the files; "
+            f"another machine sees an apply only with a shared journal and the rights of {Command('acl preset team')}",
         )
 
 

@@ -29,8 +29,6 @@ class KindPlan(NamedTuple):
     """The undeclared resources that the plan removes, each with its section and its owner."""
     still_recorded: set[str]
     """The names of the records of the undeclared resources that exist, and are not let go."""
-    of_others: dict[str, str]
-    """The resources that --delete reaches although another file declares them: a clause by the record's name."""
     staying: dict[tuple[str, Rule | str, str], str]
     """The undeclared resources that stay, in the form of `removed`, each with the option that would remove it."""
     unmet: list[str]
@@ -44,7 +42,7 @@ def compared_undeclared(part: KindPlan, declared: Declared) -> list[tuple[str, R
 
 
 def empty_kind_plan() -> KindPlan:
-    return KindPlan([], [], [], [], [], [], [], [], set(), {}, {}, [])
+    return KindPlan([], [], [], [], [], [], [], [], set(), {}, [])
 
 
 def removed_fields(
@@ -81,69 +79,37 @@ def is_removed(declared: Declared, part: KindPlan, kind: str, thing: Rule | str,
             f"{user.where}: KafkaUser {user.name} does not declare {called}; removing that needs --delete and a "
             f"state file with `owner: strimzi` and `scope.{kind}`"
         )
-    if claimants and (removals.deletes or not earlier_owner):
-        removes = _is_deleted(declared, part, kind, thing, claimants)
-    else:
-        removes = bool(earlier_owner) and _is_pruned(declared, part, kind, thing)
-    if removes:
-        part.removed.append((kind, thing, earlier_owner or claimants[0]))
-    return removes
-
-
-def _is_pruned(declared: Declared, part: KindPlan, kind: str, thing: Rule | str) -> bool:
-    """Decide about a resource that the files have left behind."""
-    removals, called = declared.removals, f"{noun_of(kind)} {thing}"
-    holder = removals.holder(applied_name(resource_of(kind, str(thing))))
-    if not holder and (item := declared.in_subfolders.get((kind, str(thing)))):
-        holder = f"{item.where} declares"
-    if holder:
-        part.unverified.append(f"{called}, which {holder}, has left these files and stays; apply that file")
-    elif not removals.prunes:
-        part.left_behind.append(called)
-        part.staying[kind, thing, removals.left_behind[applied_name(resource_of(kind, str(thing)))]] = "--prune"
-    return removals.prunes and not holder
-
-
-def _is_deleted(declared: Declared, part: KindPlan, kind: str, thing: Rule | str, claimants: Sequence[str]) -> bool:
-    """Decide about a resource in a scope. The scopes of two owners are refused."""
-    removals, called = declared.removals, f"{noun_of(kind)} {thing}"
-    name = applied_name(resource_of(kind, str(thing)))
+    if not (claimants or earlier_owner):
+        return False
+    owner, speakers = earlier_owner or claimants[0], [one for one in claimants if (one, kind) in declared.sections]
     if holder := removals.holder(name):
-        part.of_others[name] = f"{called}, which {holder}"
-        if not removals.overrules_others:
-            return False
-    item = declared.in_subfolders.get((kind, str(thing)))
-    if len(claimants) > 1:
+        if removals.deletes:
+            part.unverified.append(f"--delete keeps {called}, which other files of owner {holder} declare")
+    elif item := declared.in_subfolders.get((kind, str(thing))):
+        part.unverified.append(f"{called} stays, because {item.where} declares it; apply that file")
+    elif len(claimants) > 1 and not (earlier_owner and removals.prunes):
         part.refused.append(
             f"{called} matches `scope.{kind}` in the state files of two owners: {' and '.join(claimants)}; "
             "narrow one of the scopes"
         )
-    elif removals.deletes and item and item.is_of_other_tool:
-        part.refused.append(
-            f"--delete would delete {called}, which {item.where} declares: subfolders are not read, "
-            "so name that folder too, or name the files to apply instead of their folder"
+    elif (earlier_owner and removals.prunes) or (speakers and removals.deletes):
+        part.removed.append((kind, thing, owner))
+        return True
+    elif earlier_owner or speakers:
+        scoped = f"{called}, which is in the scope of owner {owner} (`scope.{kind}`),"
+        (part.left_behind if earlier_owner else part.strays).append(called if earlier_owner else scoped)
+        part.staying[kind, thing, owner] = "--prune" if earlier_owner else "--delete"
+    else:
+        kept = (
+            f"even with --delete, no {noun_of(kind)} in the scope of owner {owner} (`scope.{kind}`) is deleted: "
+            f"that owner's state files have no section `{kind}`; `{kind}: []` declares that there are none"
         )
-    elif not removals.deletes:
-        part.strays.append(f"{called}, which is in the scope of owner {claimants[0]} (`scope.{kind}`),")
-        part.staying[kind, thing, claimants[0]] = "--delete"
-    return removals.deletes and len(claimants) == 1
+        part.warnings.extend({kept} - set(part.warnings))
+    return False
 
 
 def removed_names(report: KindPlan, declared: Declared, kind: str, existing: Iterable[str]) -> tuple[str, ...]:
-    """Return the names of a service's section that the plan removes. The scope of an owner without that section
-    reaches none."""
-    wanted, noun, existing = {str(item.wanted) for item in declared.of(kind)}, noun_of(kind), list(existing)
+    """Return the names of a service's section that the plan removes."""
+    wanted, existing = {str(item.wanted) for item in declared.of(kind)}, list(existing)
     report.warnings.extend(declared.scope_warnings(kind, existing))
-    names = []
-    for name in (name for name in existing if name not in wanted):
-        owners = declared.claimants(kind, name)
-        lacks_section = len(owners) == 1 and (owners[0], kind) not in declared.sections
-        if is_removed(declared, report, kind, name, in_scope=not lacks_section):
-            names.append(name)
-        elif lacks_section:
-            kept = (
-                f"even with --delete, no {noun} in the scope of owner {owners[0]} (`scope.{kind}`) is deleted: "
-                f"that owner's state files have no section `{kind}` to declare which {noun}s should exist"
-            )
-            report.warnings.extend({kept} - set(report.warnings))
-    return tuple(names)
+    return tuple(name for name in existing if name not in wanted and is_removed(declared, report, kind, name))

@@ -83,7 +83,6 @@ class _Lint:
                 self._add_mismatches(item, acl_mismatches(item.wanted))
             elif isinstance(item.wanted, DeclaredQuota):
                 self._add_mismatches(item, quota_mismatches(item.wanted.subject.parts))
-        self._check_names(topics)
         for condition in rules.conditions:
             self._apply(condition, topics)
         for entry in rules.protected:
@@ -111,16 +110,10 @@ class _Lint:
         if topic.replication_factor and minimum.isdecimal() and int(minimum) > topic.replication_factor:
             excess = f"min.insync.replicas={minimum} exceeds the replication factor of topic {topic.name}"
             self.add("warning", f"{entry.where}: {excess}, so writes with acks=all can be refused")
-        return {**values, "name": topic.name, "internal": topic.name.startswith("__")}
-
-    def _check_names(self, topics: Sequence[tuple[str, TopicValues]]) -> None:
-        first: dict[str, str] = {}
-        for where, topic in topics:
-            name = topic["name"]
-            if topic["internal"]:
-                self.add("warning", f"{where}: topic {name} is named like an internal topic, which cannot be declared")
-            if (other := first.setdefault(name.replace(".", "_"), name)) != name:
-                self.add("error", f"{where}: topic {name} collides with {other}: Kafka treats '.' and '_' as equal")
+        if is_internal := topic.name.startswith("__"):
+            message = f"topic {topic.name} is named like an internal topic, which cannot be declared"
+            self.add("warning", f"{entry.where}: {message}")
+        return {**values, "name": topic.name, "internal": is_internal}
 
     def _apply(self, condition: TopicCondition, topics: Sequence[tuple[str, TopicValues]]) -> None:
         """Judge each topic as a new topic, and name the topics whose undeclared values decide."""

@@ -28,6 +28,7 @@ from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, S
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.journal.applied import applied_name
+from logctl.admin.journal.journal import entry_time
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import (
     declared_rules,
@@ -41,16 +42,13 @@ from logctl.admin.state.compared import Compared, compared_resources, declaring_
 from logctl.admin.state.drift_text import unused_reverts, with_decisions
 from logctl.admin.state.entries import DeclaredUser
 from logctl.admin.state.files import SECTIONS, Declared, resource_of
+from logctl.admin.state.homes import UNVERIFIED, for_review
 from logctl.admin.state.kind_plan import KindPlan, compared_undeclared, empty_kind_plan
-from logctl.admin.state.new_record import new_record
 from logctl.admin.state.owners import Ownership
 from logctl.admin.state.remarks import (
     first_access_warnings,
     first_apply_warnings,
-    outdated_warning,
     regrant_warnings,
-    repository_warnings,
-    rival_warnings,
     superseding_warnings,
     with_remarks,
 )
@@ -60,6 +58,7 @@ from logctl.admin.state.topic_plans import declared_topics, plan_topics
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 _PULL_FIRST: Final = "these files are older than the commit that was applied last; run `git pull` before you edit them"
@@ -87,14 +86,13 @@ class ApplyState(NamedTuple):
     """Make the cluster what the files declare.
 
     `has_password` (user, place) raises UsageError when the password of a user to be created cannot be read: better
-    before the first step than in the middle. Without `needs_passwords`, that error is a warning.
+    before the first step than in the middle. In a preview, that error is a warning.
     `service_topics` are in a scope only by their exact names.
     `set_passwords`: existing users get their declared passwords too. `cleanup` removes the throttles of earlier moves.
     """
 
     declared: Declared
     has_password: Callable[[str, str], None] = lambda user, place: None
-    needs_passwords: bool = True
     services: ServiceOperations | None = None
     service_topics: Mapping[str, ServiceTopic] = {}
     moves: FactorChanges | None = None
@@ -111,6 +109,8 @@ class ApplyState(NamedTuple):
     reopening: Callable[[Topic], str] = lambda topic: ""
     """Returns the command that reopens a topic which is closed for its deletion; else ''."""
     command: str = ""
+    is_preview: bool = False
+    """The plan is for a review before the files are merged."""
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -141,7 +141,7 @@ class ApplyState(NamedTuple):
             return self._merged(parts, snapshot)
         resources = self._compared(parts, snapshot)
         removals, was_applied = self.declared.removals, self.ownership.was_applied
-        last = self.last_applied._replace(rivals=self.ownership.rivals())
+        last = self.last_applied
         comparison = Comparison(last, resources, snapshot.types, removals, was_applied=was_applied)
         if self.reverts and not removals.reverted_fields and (added := self._chosen_additions(comparison)):
             declared = self.declared._replace(removals=removals._replace(reverted_fields=added))
@@ -154,13 +154,15 @@ class ApplyState(NamedTuple):
             state = self._keeping(kept, resources)
             parts = state._parts(snapshot)
         plan = state._merged(parts, snapshot)
+        objections, homes = self.ownership.judged(plan)
         values = comparison.new_entries({(difference.resource, difference.field) for difference in kept})
-        unseen = {f"user/{name}" for name in snapshot.failures} | {f"topic/{name}" for name in self.hidden_topics}
-        entries, forgotten = new_record(last, self.ownership, values, parts, unseen, deletes=removals.deletes)
+        gone = self._gone(parts, snapshot)
+        entries, forgotten = self.ownership.new_record(homes, values, gone, last.unshared) if homes else ([], [])
         files, edits = plan.state_files or StateFiles(), tuple(comparison.edits())
         files = files._replace(
             applied=[entry._asdict() for entry in entries],
             forgotten=forgotten,
+            planned_at=entry_time(),
             on_drift=self.on_drift,
             chosen_reverts=sorted({applied_name(difference.resource) for difference in drift if difference.is_chosen}),
             drift=drift,
@@ -171,17 +173,23 @@ class ApplyState(NamedTuple):
         )
         return plan._replace(state_files=files).with_consequences(
             (
-                *([outdated_warning(last, self.on_drift)] if plan.steps and last.commits.missing else ()),
+                *(for_review(entry) if self.is_preview else entry for entry in objections),
+                *_unread_owners(parts, last),
                 *self._pruned_super_users(plan, snapshot),
-                *repository_warnings(self.ownership, last, has_steps=bool(plan.steps)),
                 *first_apply_warnings(edits, last, self.on_drift),
-                *first_access_warnings(edits, self.ownership, last, self.on_drift),
+                *(() if was_applied else first_access_warnings(edits, comparison, self.on_drift)),
                 *regrant_warnings(self.declared, snapshot, last),
                 *superseding_warnings(resources, last),
-                *rival_warnings((*edits, *drift), last),
                 *(warning("declaration-doubtful", text) for text in unused_reverts(drift, self.reverts)),
             )
         )
+
+    def _gone(self, parts: Sequence[KindPlan], snapshot: Snapshot) -> set[str]:
+        """Return the records of the resources that the plan removes, and of those left behind that are gone."""
+        removed = {applied_name(resource_of(kind, str(thing))) for part in parts for kind, thing, _ in part.removed}
+        unseen = {f"user/{name}" for name in snapshot.failures} | {f"topic/{name}" for name in self.hidden_topics}
+        existing = {name for part in parts for name in part.still_recorded}
+        return removed | (self.declared.removals.left_behind.keys() - existing - unseen)
 
     def _pruned_super_users(self, plan: Plan, snapshot: Snapshot) -> Iterator[Consequence]:
         """Yield a warning for each super user whom --prune deletes, and whom no revert brings back."""
@@ -258,7 +266,7 @@ class ApplyState(NamedTuple):
         ]
 
     def _merged(self, parts: list[KindPlan], snapshot: Snapshot) -> Plan:
-        is_outdated = self.last_applied is not None and bool(self.last_applied.commits.missing)
+        is_outdated = self.ownership is not None and self.ownership.is_outdated
         _refuse([sentence for part in parts for sentence in part.refused], _PULL_FIRST if is_outdated else "")
         parts = [self._with_checked_passwords(parts[0]), *parts[1:]]
         plans = [plan for part in parts for plan in part.given]
@@ -276,7 +284,7 @@ class ApplyState(NamedTuple):
             try:
                 self.has_password(user, place)
             except UsageError as error:
-                if self.needs_passwords:
+                if not self.is_preview:
                     raise
                 warnings.append(f"the apply needs a secret that cannot be read here: {error.message}")
         return of_users._replace(warnings=warnings)
@@ -291,6 +299,12 @@ class ApplyState(NamedTuple):
         for name, failure in snapshot.failures.items():
             if name in declared or any(self.declared.claimants(kind, name) for kind in ("topics", "users")):
                 raise failure
+
+
+def _unread_owners(parts: Sequence[KindPlan], last: LastApplied) -> Iterator[Consequence]:
+    if last.is_partial and any(part.removed for part in parts):
+        message = "the plan removes resources that another owner may declare, and you may not read the team's record"
+        yield warning(UNVERIFIED, message, f"the check needs the rights of {Command('acl preset team')}")
 
 
 def _refuse(sentences: list[str], hint: str = "") -> None:

@@ -13,20 +13,15 @@ from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.journal.applied import applied_name
-from logctl.admin.journal.shapes import prose
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.state.access_plans import declared_rules
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.files import Declared
-from logctl.admin.state.foreign_topics import skipped_user_losses
 from logctl.admin.state.kind_plan import KindPlan
-from logctl.admin.state.locations import repository_text
-from logctl.admin.state.owners import Ownership
-from logctl.admin.state.three_way import LastApplied
+from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.topic_plans import declared_topics
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.advice import Command
-from logctl.common.system.shell_words import quote
 
 if TYPE_CHECKING:
     from logctl.admin.state.plan import ApplyState
@@ -34,9 +29,6 @@ if TYPE_CHECKING:
 _MATCHES: Final = "the cluster already matches the state files"
 _ONLY_DRIFT: Final = "the cluster differs from the state files only by drift, which is kept"
 _ACCESS_SHOWN: Final = 20
-_OUTDATED: Final = "outdated-checkout"
-_PULL: Final = "update the checkout with `git pull`; --on-drift revert applies the old files as they are"
-_OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
 
 
 def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot: Snapshot) -> Plan:
@@ -45,20 +37,14 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
     strays = [sentence for part in parts for sentence in part.strays]
     left_behind = [sentence for part in parts for sentence in part.left_behind]
     unverified = [sentence for part in parts for sentence in part.unverified]
-    unverified += state.ownership.doubts() if state.ownership else ()
     unverified += (
         f"topic {name} is no longer declared, and cannot be removed: {error.message}; "
         "to let go of it, name it under `unmanaged`"
         for name, error in state.hidden_topics.items()
     )
-    of_others = [thing for part in parts for thing in part.of_others.values()] if removals.deletes else []
     if removals.deletes:
         unverified += _uncompared_settings(state.declared, snapshot)
     remarks = [*_leftovers(left_behind, strays)]
-    if removals.overrules_others:
-        remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others)
-    else:
-        unverified += (f"--delete keeps {thing}; {_OTHER_OWNER_ADVICE}" for thing in of_others)
     keeps_drift = bool(state.declared.kept or state.declared.kept_passwords)
     unmet = [sentence for part in parts for sentence in part.unmet]
     note = _unchanged_note(strays, left_behind, unverified, unmet, keeps_drift=keeps_drift)
@@ -70,7 +56,6 @@ def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot
         else:
             note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
     if state.declared.skipped:
-        remarks += skipped_user_losses(whole, state.declared.files, state.declared.skipped)
         note = f"{note.replace(_MATCHES, 'no differences found')}; {state.declared.skipped}"
     return whole._replace(
         notes=() if whole.steps else (note,),
@@ -101,22 +86,19 @@ def first_apply_warnings(
     return (warning("first-apply", message, "check that the plan replaces no hotfix"),)
 
 
-def is_first_apply(ownership: Ownership, last: LastApplied) -> bool:
-    """Return whether neither the files nor any of their resources has an apply on record. A restore is no apply."""
-    entries = (last.entries.get(name) for name in ownership.declared_names)
-    return not ownership.was_applied and not any(entry and entry.owner for entry in entries)
-
-
 def first_access_warnings(
-    edits: Sequence[Difference], ownership: Ownership, last: LastApplied, on_drift: str | None
-) -> tuple[Consequence, ...]:
-    """Name the users and ACLs that a first apply creates, if the operator expects hotfixes to be protected."""
+    edits: Sequence[Difference], comparison: Comparison, on_drift: str | None
+) -> Iterator[Consequence]:
+    """Name the users and ACLs that a first apply creates. After a restore they are refused, because the files may
+    lack a hotfix of the former cluster."""
     creations = (edit.resource for edit in edits if edit.field == EXISTENCE and edit.present is None)
-    access = sorted(str(resource) for resource in creations if resource.kind in ("acl", "user"))
-    if not (access and on_drift in (OnDrift.KEEP, OnDrift.REFUSE) and is_first_apply(ownership, last)):
-        return ()
-    message = f"no apply of these files is recorded, so this plan creates {join_names(access, _ACCESS_SHOWN)}"
-    return (warning("first-apply", message, "after a restore, check that no hotfix had withdrawn this access"),)
+    if access := sorted(str(resource) for resource in creations if resource.kind in ("acl", "user")):
+        message = f"no apply of these files is recorded, so this plan creates {join_names(access, _ACCESS_SHOWN)}"
+        advice = "after a restore, check that no hotfix had withdrawn this access"
+        if on_drift != OnDrift.REVERT and comparison.has_restored_topic():
+            yield warning("withdrawn-access-returns", message, advice)
+        elif on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
+            yield warning("first-apply", message, advice)
 
 
 def regrant_warnings(declared: Declared, snapshot: Snapshot, last: LastApplied) -> Iterator[Consequence]:
@@ -153,61 +135,6 @@ def superseding_warnings(resources: Iterable[Compared], last: LastApplied) -> It
                 f"check that the file also has the changes of version {latest}",
                 resource=compared.resource._asdict(),
             )._replace(urgency=Urgency.FIRST)
-
-
-def rival_warnings(differences: Iterable[Difference], last: LastApplied) -> Iterator[Consequence]:
-    """Yield a warning for each differing resource that another owner declares too."""
-    for resource in dict.fromkeys(difference.resource for difference in differences):
-        if rivals := last.rivals.get(applied_name(resource)):
-            yield warning(
-                "declared-twice",
-                f"{resource} is also declared by owner {join_names(rivals.owners)}",
-                "agree on the values, or let one owner remove its entry and apply its files",
-                resource=resource._asdict(),
-                owners=list(rivals.owners),
-            )
-
-
-def repository_warnings(ownership: Ownership, last: LastApplied, *, has_steps: bool) -> Iterator[Consequence]:
-    """Yield the warnings about declared resources that the same owner last applied from elsewhere."""
-    if claims := {*ownership.repository_claims.values()}:
-        repositories = join_names(sorted({repository_text(claim, last.entries) for claim in claims}))
-        options = " ".join(sorted({f"--take-over {quote(prose(claim.path))}" for claim in claims}))
-        yield warning(
-            "outside-repository",
-            f"these files are outside {repositories}, which declares their resources, so an apply from there takes "
-            "their changes for drift",
-            f"make the same changes in the repository; if the repository is no longer in use, add {options} once",
-        )
-    others = ownership.claims_of_other_repositories() if has_steps else ()
-    for owner, repository in sorted({(claim.owner, repository_text(claim, last.entries)) for claim in others}):
-        yield warning(
-            "other-repository",
-            f"owner {prose(owner)} last applied resources of these files from {repository}, so the plan may take back "
-            "changes that were made there",
-            "check that these files have those changes",
-        )._replace(urgency=Urgency.FIRST)
-
-
-def outdated_warning(last: LastApplied, on_drift: str | None) -> Consequence:
-    """Return the warning about a checkout that lacks the last applied commit. It refuses the plan if the files were
-    edited, or if the operator wants to protect the changes of others."""
-    message = (
-        f"these files are older than commit {last.commits.missing[:12]}, which was applied last, so the plan may "
-        "take back merged changes"
-    )
-    if on_drift in (OnDrift.KEEP, OnDrift.REFUSE) or (on_drift is None and last.checkout.differs):
-        return warning("old-files-applied", message, _PULL)._replace(urgency=Urgency.FIRST)
-    advice = "unless you mean to go back to these files, update the checkout with `git pull` and apply that"
-    return warning(_OUTDATED, message, advice)._replace(urgency=Urgency.FIRST)
-
-
-def outdated_losses(plan: Plan) -> Iterator[Consequence]:
-    """Yield the refusal of an assessed plan that comes from an outdated checkout, and deletes records."""
-    if plan.topics_losing_records and any(entry.kind == _OUTDATED for entry in plan.consequences):
-        topics = sorted(plan.topics_losing_records)
-        message = f"files that are older than the last applied commit would delete records of {join_names(topics)}"
-        yield warning("old-files-applied", message, _PULL, topics=topics)._replace(urgency=Urgency.FIRST)
 
 
 def _leftovers(left_behind: Sequence[str], strays: Sequence[str]) -> Iterator[Consequence]:

@@ -11,14 +11,12 @@ class Removals(NamedTuple):
 
     deletes: bool = False
     prunes: bool = False
-    overrules_others: bool = False
-    """--delete also removes the resources in scope that other files declare."""
     left_behind: Mapping[str, str] = {}
     """The resources that only these files declared, and no longer do, each with its owner."""
     earlier_fields: Mapping[str, Collection[str]] = {}
     """The settings, limits and mechanisms that the files once declared for the resources that they still declare."""
     holder: Callable[[str], str] = lambda name: ""
-    """Returns which other file declares an undeclared resource, as a clause; else ''."""
+    """Returns the owners whose other files have applied a resource; else ''."""
     reverted_fields: Mapping[str, Collection[str]] = {}
     """The fields that were added outside the files, and that --revert-drift removes."""
 

@@ -13,11 +13,6 @@ like a new owner. Without any recorded apply it is an edit, so that a job that k
 An apply stores its values before its first step, with the values that it replaces as `unconfirmed`. After a kill, both
 count as applied. A successful apply drops the unconfirmed values.
 
-What an operator has applied from files outside the default branch is drift too (`unmerged.py`).
-
-Where two owners declare a resource, the newcomer's first apply is an edit. From then on, each difference is drift for
-the owner that did not apply last. Keeping that drift records the declared value, so the difference stays drift.
-
 A topic was deleted and created again if it has another id or fewer partitions than were applied, or if the journal has
 its deletion after the last apply. Its records are not lost if a restore has created the topic.
 """
@@ -38,11 +33,8 @@ from logctl.admin.journal.applied import Applied, Values, applied_name
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shapes import prose
 from logctl.admin.state.authors import Authors
-from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import Compared
-from logctl.admin.state.owners import Rivals
 from logctl.admin.state.removals import Removals
-from logctl.admin.state.unmerged import Checkout
 from logctl.admin.team.field_values import OPTIONAL, SET, is_same, stored_value
 
 
@@ -53,11 +45,10 @@ class LastApplied(NamedTuple):
     authors: Callable[[Collection[Resource]], Authors] | None = None
     unshared: Collection[str] = ()
     """The entries that only this machine has, although the cluster is shared."""
-    checkout: Checkout = Checkout()
-    commits: Commits = Commits()
     keeps_unrecorded: bool = False
     """The operator protects hotfixes, and the record is the team's, so a first declaration lowers no retention."""
-    rivals: Mapping[str, Rivals] = {}
+    is_partial: bool = False
+    """The operator may not read the team's entries."""
 
 
 class Comparison:
@@ -86,30 +77,26 @@ class Comparison:
                 yield Difference(compared.resource, field, present, declared, compared.owner, where)
             if compared.replaces_password and compared.item and self._authors:
                 difference = Difference(compared.resource, PASSWORD, None, SET, compared.owner, compared.item.where)
-                difference = _with_author(difference, self._authors.of_password(compared.resource))
-                if difference.author:
-                    yield difference
+                if (record := self._authors.of_password(compared.resource)) and not record.is_of_state_files:
+                    yield _with_author(difference, record)
 
     def _drift_of_fields(self, compared: Compared) -> Iterator[Difference]:
         """Yield the drift of one resource in the fields that an apply records."""
         was_deleted, deletion = self._recreation(compared)
         is_restored = was_deleted and self._is_restored(compared)
         is_recreated = was_deleted and not is_restored
-        has_rivals = applied_name(compared.resource) in self._last.rivals
         for difference in self._drift.get(compared.resource, {}).values():
             stays = self._stays(compared, difference)
             if stays and not self._knows_all_fields(compared):
                 continue
-            is_unmerged = self._is_unmerged(compared, difference)
             difference = difference._replace(
-                is_edited=self._is_edited(compared, difference) and not self._is_overruled(compared),
+                is_edited=self._is_edited(compared, difference),
                 is_recreated=is_recreated,
                 is_restored=is_restored and difference.field == "partitions",
                 is_added=stays,
-                is_unmerged=is_unmerged,
             )
             author = deletion if is_recreated else self._author(difference)
-            difference = _with_author(difference, author, may_be_apply=is_recreated or has_rivals or is_unmerged)
+            difference = _with_author(difference, author)
             if compared.entry:
                 yield difference._replace(declaration=_flow_yaml(compared.entry))
             else:
@@ -126,6 +113,11 @@ class Comparison:
                 if not self._stays(compared, edit):
                     yield compared.shown(edit)
 
+    def has_restored_topic(self) -> bool:
+        """Return whether the journal or the record shows that a restore has created a declared topic."""
+        topics = (one for one in self._resources if one.item and one.topic_id)
+        return any(self._is_restored(one) or ((entry := self._entry(one)) and not entry.owner) for one in topics)
+
     def _recreation(self, compared: Compared) -> tuple[bool, JournalledPlan | None]:
         """Return whether a declared topic with drift was deleted and created again, and the journalled deletion."""
         resource, entry = compared.resource, self._entry(compared)
@@ -139,17 +131,10 @@ class Comparison:
                 return True, deletion
         if has_reverts and entry.topic_id and compared.topic_id not in ("", entry.topic_id):
             return True, None
-        if "partitions" not in drift or applied_name(resource) in self._last.rivals:
-            return False, None  # with rivals, the recorded count may never have been applied
-        has_fewer_partitions = _partition_count(compared.present) < _partition_count(entry.values)
-        return has_fewer_partitions, None
+        return "partitions" in drift and _partition_count(compared.present) < _partition_count(entry.values), None
 
     def _is_restored(self, compared: Compared) -> bool:
         return self._authors is not None and self._authors.has_restored(compared.resource, compared.topic_id)
-
-    def _is_overruled(self, compared: Compared) -> bool:
-        rivals = self._last.rivals.get(applied_name(compared.resource))
-        return bool(rivals and rivals.have_overruled)
 
     def _knows_all_fields(self, compared: Compared) -> bool:
         """Whether a field that the record lacks was added. Release 0.7.0 recorded only the listed fields."""
@@ -164,11 +149,9 @@ class Comparison:
         return not self._removals.removes_field(name, difference.field, is_complete=compared.is_complete)
 
     def _is_edited(self, compared: Compared, difference: Difference) -> bool:
-        """Whether the file has changed the field since the last apply from the default branch."""
+        """Whether the file has changed the field since the last apply."""
         entry, field = self._entry(compared), difference.field
         declared = stored_value(field, difference.declared)
-        if field in (marks := self._marks(compared)):
-            return not is_same(field, declared, marks[field], self._types)
         if not (entry and entry.declared):
             return False
         return not is_same(field, declared, entry.values.get(field), self._types)
@@ -179,29 +162,13 @@ class Comparison:
     def _entry(self, compared: Compared) -> Applied | None:
         """Return the last applied values, unless the resource had left both the files and the cluster."""
         entry = self._last.entries.get(applied_name(compared.resource))
-        if entry and (entry.declared or compared.present or self._marks(compared)):
-            return entry
-        return None
-
-    def _marks(self, compared: Compared) -> Values:
-        return self._last.checkout.binding_marks(self._last.entries.get(applied_name(compared.resource)))
-
-    def _is_unmerged(self, compared: Compared, difference: Difference) -> bool:
-        """Whether an apply from outside the default branch has replaced the value that was declared before."""
-        marks, field = self._marks(compared), difference.field
-        if field not in marks:
-            return False
-        if self._last.checkout.differs and self._is_edited(compared, difference):
-            return False  # this working copy has changed the field too
-        return not is_same(field, stored_value(field, difference.present), marks[field], self._types)
+        return entry if entry and entry.values and (entry.declared or compared.present) else None
 
     def _differences(self, compared: Compared) -> Iterator[Difference]:
         """Yield the differing fields. Of a resource that is missing, or that no file ever had, only the existence."""
         declared, present = compared.declared, compared.present
         is_missing = EXISTENCE in declared and not present
-        was_created_unmerged = self._marks(compared).get(EXISTENCE, SET) is None
-        is_unknown = not self._entry(compared) or was_created_unmerged
-        is_stray = EXISTENCE in present and not declared and is_unknown
+        is_stray = EXISTENCE in present and not declared and not self._entry(compared)
         fields: Iterable[str] = [EXISTENCE]
         if not (is_missing or is_stray):
             fields = dict.fromkeys((*declared, *(field for field in present if field not in OPTIONAL)))
@@ -214,8 +181,6 @@ class Comparison:
 
     def _is_drift(self, compared: Compared, difference: Difference) -> bool:
         entry, field = self._entry(compared), difference.field
-        if self._is_unmerged(compared, difference) or self._is_overruled(compared):
-            return True
         if entry is None or not _has_field(entry, field):
             return self._is_unrecorded_drift(compared, difference, entry)
         present = stored_value(field, difference.present)
@@ -233,8 +198,8 @@ class Comparison:
         return stores_values and not is_unconfirmed
 
     def _is_unrecorded_drift(self, compared: Compared, difference: Difference, entry: Applied | None) -> bool:
-        """Decide about a field that no apply has recorded. Its first declaration is an edit, unless release 0.6.0 would
-        protect the present value."""
+        """Decide about a field that no apply has recorded. Its first declaration is an edit, unless an owner's first
+        apply would give back withdrawn access, or release 0.6.0 would protect the present value."""
         is_stray = not compared.declared
         protects_records = self._last.keeps_unrecorded and _may_delete_records(difference)
         if (is_stray and self._has_any_apply) or protects_records:
@@ -242,6 +207,8 @@ class Comparison:
         has_recorded_apply = bool(entry and entry.owner) or self._was_applied
         if has_recorded_apply or not self._authors:
             return False
+        if difference.resource.kind in ("acl", "user") and difference.present is None and self._author(difference):
+            return True  # the journal has its removal
         is_unmanaged = difference.declared is None and not (is_stray or compared.is_complete)
         return not is_unmanaged and self._authors.is_earlier_hotfix(difference)
 
@@ -266,14 +233,10 @@ class Comparison:
                     subject_version=compared.versions[1],
                 )
                 drift = self._drift.get(compared.resource, {})
-                staying = [
-                    field
-                    for field in drift
-                    if (compared.resource, field) in kept or self._stays(compared, drift[field])
-                ]
-                if not (staying and old.topic_id):
-                    new = new._replace(topic_id=compared.topic_id)
-                yield self._last.checkout.marked(old, new, staying)
+                stays = any(
+                    (compared.resource, field) in kept or self._stays(compared, drift[field]) for field in drift
+                )
+                yield new if stays and old.topic_id else new._replace(topic_id=compared.topic_id)
 
     def _values_after(
         self, compared: Compared, old: Applied, kept: Collection[tuple[Resource, str]]
@@ -289,8 +252,7 @@ class Comparison:
             stays = self._stays(compared, difference)
             if field in drift:
                 remains_drift = stays or (compared.resource, field) in kept
-                has_own_value = _has_field(old, field) and not self._is_overruled(compared)
-                if remains_drift and has_own_value:
+                if remains_drift and _has_field(old, field):
                     values[field] = old.values.get(field)
             elif stays:
                 values[field] = present
@@ -315,8 +277,8 @@ def _partition_count(values: Mapping[str, str | None]) -> int:
     return as_integer(values.get("partitions")) or 0
 
 
-def _with_author(difference: Difference, record: JournalledPlan | None, *, may_be_apply: bool = False) -> Difference:
-    if record is None or (record.is_of_state_files and not may_be_apply):
+def _with_author(difference: Difference, record: JournalledPlan | None) -> Difference:
+    if record is None:
         return difference
     rules = tuple(dict.fromkeys(rule for override in record.overrides for rule in override["broken_rules"]))
     return difference._replace(author=Author(record.plan_id, record.by, record.at, record.login, rules))

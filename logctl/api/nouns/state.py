@@ -19,6 +19,8 @@ class StateCommands(StateExport):
         delete: bool = False,
         prune: bool = False,
         take_over: Names = OMITTED,
+        hotfix: bool = False,
+        owner: str | None = None,
         parameters: Settings = OMITTED,
         throttle: Size | None = None,
         allow: Names = OMITTED,
@@ -35,8 +37,10 @@ class StateCommands(StateExport):
         Args:
             files: YAML or JSON files that declare the desired cluster state, or folders of such files; '-' reads stdin.
             delete: Also delete resources that match a state file's `scope` patterns but are in no state file.
-            prune: Also remove the resources and settings that these files once declared, and no longer do.
-            take_over: An owner or a file that is no longer in use. These files inherit what it applied.
+            prune: Also remove the resources and settings that the files' owners once declared, and no longer do.
+            take_over: Make these the only files of this owner, or move a resource such as topic/orders to them.
+            hotfix: Apply files from anywhere, but remove and record nothing, so that the changes are drift.
+            owner: Owner of the files of Strimzi and topicctl. Default: the tool's name.
             parameters: Set a parameter of the state files.
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
                 Default: auto, or none if the user may not set throttles.
@@ -44,8 +48,7 @@ class StateCommands(StateExport):
             set_passwords: Also set the declared passwords of existing users, which cannot be compared.
             start_groups: The topic's groups that start at offset 0 in new partitions. Default: all; empty: those
                 without members.
-            on_drift: What to do with values that were changed outside the files since the last apply. Default: revert,
-                but on a shared cluster -y refuses a revert that deletes records or gives back withdrawn access.
+            on_drift: What to do with values that were changed outside the files since the last apply. Default: refuse.
             revert_drift: Revert the drift of this resource, such as topic/orders, whatever --on-drift says.
             strimzi_users: Also read the ACLs and quotas of Strimzi's KafkaUser resources. Credentials are not changed.
         """

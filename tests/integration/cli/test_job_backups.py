@@ -6,8 +6,8 @@ import shlex
 
 import pytest
 from confluent_kafka import admin
-from integration.admin.team.test_unmerged import Repository
 from support.clusters.node import running_node
+from support.repository_story import Repository
 from support.team import Operator
 
 from logctl.admin.configs.closing_marker import marked
@@ -150,16 +150,13 @@ def test_a_job_obeys_the_rules_that_a_variable_names(job, tmp_path):
 
 
 def test_an_outdated_clone_lowers_no_retention_unasked(job, tmp_path):
-    (tmp_path / "clone").mkdir()
-    clone = Repository(tmp_path / "clone")
-    words = "state", "apply", clone.root / "kafka", "-y"
+    repository, clones = Repository(tmp_path / "origin"), []
     for retention in ("86400000", "864000000"):
-        clone.merge({"topics": {"aged": {"retention.ms": retention}}})
-        job(*words)
-    clone.git("reset", "-q", "--hard", "HEAD~")
-    clone.git("update-ref", "refs/remotes/origin/main", "HEAD")
-    assert "older than commit" in job(*words, code=5).err
-    job(*words, "--on-drift", "revert")
+        repository.commit("aged", {"aged": {"retention.ms": retention}})
+        clones.append(repository.checkout() / "kafka")
+        job("state", "apply", clones[-1], "-y")
+    job("state", "apply", clones[0], "-y", "--on-drift", "revert", code=5)
+    job("state", "apply", clones[0], "-y", "--allow", "old-files-applied")
 
 
 def test_a_topic_that_a_producer_created_again_is_adopted_with_its_restore(job, store):
@@ -167,7 +164,7 @@ def test_a_topic_that_a_producer_created_again_is_adopted_with_its_restore(job, 
     apply(job, "late", "old")
     job("record", "produce", "late.old", "--timestamp", "1m", stdin=b"a\n")
     apply(job, "late", "new")
-    job("record", "produce", "late.old", stdin=b"b\n")
+    job("record", "produce", "late.old", "--create", stdin=b"b\n")
     (path := job.home.parent / "late.yaml").write_text(path.read_text().replace(".new", ".old"))
     [command] = printed_restores(job("state", "plan", path))
     job(*command, "-y")
@@ -192,7 +189,7 @@ def test_a_retried_record_from_before_the_deletion_does_not_pass_for_a_restore(j
     apply(job, "retry", "old")
     job("record", "produce", "retry.old", stdin=b"a\n")
     apply(job, "retry", "new")
-    job("record", "produce", "retry.old", "--timestamp", "1m", stdin=b"b\n")
+    job("record", "produce", "retry.old", "--create", "--timestamp", "1m", stdin=b"b\n")
     (path := job.home.parent / "retry.yaml").write_text(path.read_text().replace(".new", ".old"))
     [command] = printed_restores(job("state", "plan", path))
     job(*command, "-y")
@@ -208,10 +205,10 @@ def test_the_restore_is_that_of_the_declared_topic_and_not_of_an_accidental_one(
     job("state", "apply", path, "-y")
     job("record", "produce", f"{name}.old", stdin=b"a\n")
     apply(job, name, "new")
-    job("record", "produce", f"{name}.old", stdin=b"b\nc\n")
+    job("record", "produce", f"{name}.old", "--create", stdin=b"b\nc\n")
     job("topic", "delete", f"{name}.old", "-y")
     if is_adopted:
-        job("record", "produce", f"{name}.old", stdin=b"d\n")
+        job("record", "produce", f"{name}.old", "--create", stdin=b"d\n")
     path.write_text(text)
     result = job("state", "plan", path)
     job(*printed_restores(result)[0], "-y")

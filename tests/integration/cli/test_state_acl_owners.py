@@ -28,7 +28,9 @@ class Site:
     def write(self, owner, scope, *entries):
         scopes = {"acls": [{"principal": self.principal, "resource_name": name} for name in scope]} if scope else {}
         acls = [{"principal": self.principal, **entry} for entry in entries]
-        (self.folder / f"{owner}.yaml").write_text(json.dumps({"owner": owner, "scope": scopes, "acls": acls}))
+        (self.folder / f"{owner}.yaml").write_text(
+            json.dumps({"owner": f"{self.folder.name}-{owner}", "scope": scopes, "acls": acls})
+        )
 
     def apply(self, owners, *options):
         job = Operator(self.operator.bootstrap, self.folder / owners)
@@ -60,24 +62,22 @@ def test_a_shared_acl_stays_until_its_last_owner_removes_it(site, applies):
     for owner in ("orders", "refunds"):
         assert '"applied"' not in site.apply(owner, "--dry-run", "-o", "json").out
         site.write(owner, [owner, "ledger"])
-    assert "owner refunds declared" in site.apply("orders").err
+    assert "-refunds declare" in site.apply("orders").err
     assert site.resources() == {"refunds", "ledger"}
     site.apply("refunds", "--on-drift", "refuse")
     assert site.resources() == set()
 
 
-def test_only_an_explicit_revert_revokes_the_acls_of_an_owner_without_a_scope(site):
+def test_delete_never_revokes_the_acls_of_another_owner(site):
     site.write("orders", [], consumer("orders"))
     site.write("platform", ["*"])
     site.apply("orders")
-    assert site.apply("platform").err.count("--delete keeps ACL") == 3
+    assert site.apply("platform", "--on-drift", "revert").err.count("--delete keeps ACL") == 3
     assert site.resources() == {"orders", "ledger"}
-    assert site.apply("platform", "--on-drift", "revert").err.count("--delete deletes ACL") == 3
-    assert site.resources() == set()
 
 
 def test_delete_spares_the_acls_of_the_team_unless_the_scope_names_their_resource(site):
-    export = "state", "export", "--principal", site.principal, "--fold-acls"
+    export = "state", "export", "--principal", site.principal, "--fold-acls", "--owner", f"{site.folder.name}-exported"
     earlier = site.operator(*export).out
     site.operator("acl", "preset", "team", "--principal", site.principal, "-y")
     granted, later = site.resources(), site.operator(*export).out
@@ -85,7 +85,7 @@ def test_delete_spares_the_acls_of_the_team_unless_the_scope_names_their_resourc
     site.operator("acl", "preset", "consumer", "--principal", site.principal, "--topic", "_logctl_other", "-y")
     for text, warns in ((earlier, False), (later, False), (earlier, True)):
         (site.folder / "exported.yaml").write_text(text)
-        assert ("--prune removes" in site.apply("exported").err) == warns
+        assert ("--prune removes" in site.apply("exported", "--on-drift", "revert").err) == warns
         assert site.resources() == granted
     site.write("exported", ["*", "_logctl_journal"])
     site.apply("exported")

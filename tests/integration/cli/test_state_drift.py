@@ -44,8 +44,9 @@ def job(address, tmp_path):
 
 
 def state(job, topic, retention, *words, code=0, partitions=1, **sections):
+    """Run a command on a file of the test's own owner."""
     topics = [{"name": topic, "partitions": partitions, "configs": {"retention.ms": retention}}]
-    text = json.dumps({"owner": "shop", "topics": topics, **sections})
+    text = json.dumps({"owner": job.home.parent.name, "topics": topics, **sections})
     return job("state", *(words or ("apply", "-y")), "-", stdin=text.encode(), code=code)
 
 
@@ -72,11 +73,12 @@ def test_a_revert_that_deletes_records_is_refused_until_the_hotfixes_are_undone(
     assert "reverts" not in state(job, "hot", "20d").err
 
 
-def test_delete_is_carried_out_and_names_the_creation_that_it_reverts(bob, job):
+def test_delete_reverts_the_creation_of_a_topic_only_on_request(bob, job):
     state(job, "s.own", "3d")
     bob("topic", "create", "s.new", "-y")
-    applied = state(job, "s.own", "3d", "apply", "--delete", "-y", scope={"topics": ["s.*"]})
-    assert "topic s.new was created" in applied.err
+    words, scope = ("apply", "--delete", "-y"), {"topics": ["s.*"]}
+    assert "topic s.new was created" in state(job, "s.own", "3d", *words, scope=scope, code=5).err
+    state(job, "s.own", "3d", *words, "--revert-drift", "topic/s.new", scope=scope)
     assert "s.new" not in bob("topic", "list").out.split()
 
 
@@ -93,9 +95,10 @@ def test_edits_after_an_adopted_hotfix_are_no_reverts(bob, job, topic):
 
 
 def test_an_adopted_topic_can_be_deleted(bob, job):
-    bob("topic", "create", "m.hand", "-y")
-    job("state", "apply", "-", "-y", stdin=b"owner: shop\ntopics: [{name: m.hand}]")
-    assert "reverts" not in state(job, "m.own", "3d", "apply", "--delete", "-y", scope={"topics": ["m.*"]}).err
+    bob("topic", "create", "a.hand", "-y")
+    state(job, "a.hand", "3d")
+    state(job, "a.own", "3d", "apply", "--delete", "-y", scope={"topics": ["a.*"]})
+    assert "a.hand" not in bob("topic", "list").out
 
 
 def test_a_hotfix_is_protected_from_any_value_until_an_apply_declares_it(bob, job, monkeypatch):
@@ -104,8 +107,14 @@ def test_a_hotfix_is_protected_from_any_value_until_an_apply_declares_it(bob, jo
     earlier = state(job, "pending", "10d", "plan", "-o", "json").out
     name = hotfix(bob, "pending", "30d")
     job("state", "apply", "--plan", "-", "-y", stdin=earlier.encode())
-    state(job, "another-file", "30d")
-    job("state", "apply", "-", "-y", stdin=b"owner: shop\ntopics: [{name: pending, configs: {}}]")
+    state(job, "another-file", "30d", owner="another")
+    job(
+        "state",
+        "apply",
+        "-",
+        "-y",
+        stdin=b"owner: %b\ntopics: [{name: pending, configs: {}}]" % job.home.parent.name.encode(),
+    )
     state(job, "pending", "30d", "apply", "--dry-run")
     with monkeypatch.context() as patch:
         patch.setattr("logctl.admin.contexts.session.is_read_only_shell", lambda: True)
@@ -127,7 +136,7 @@ def test_the_undo_of_a_run_is_a_hotfix(bob, job):
     state(job, "undone", "3d")
     run = newest(bob)
     assert "retention.ms" in run["description"]
-    assert run["title"] == "make the cluster match the resources declared in the state files of owner shop"
+    assert run["title"].endswith(f"the state files of owner {job.home.parent.name}")
     assert f"{run['name']},{run['title']}" in bob("audit", "list", "-o", "csv", "--columns", "id,what").out
     bob("audit", "undo", run["name"], "-y")
     state(job, "undone", "3d", code=5)
@@ -140,7 +149,7 @@ def test_other_reverts_are_named_each_on_a_line(bob, job):
     bob("topic", "delete", "gone", "-y")
     bob("quota", "unset", "consumer_byte_rate", "--client-id", "app", "-y")
     unset = newest(bob)
-    of_topic, line = (line for line in state(job, "gone", "3d", quotas=quotas).err.splitlines() if "reverts" in line)
+    of_topic, line = re.findall("this plan reverts.*", state(job, "gone", "3d", quotas=quotas, code=5).err)
     assert all(text in line for text in (unset["name"], unset["by"], unset["at"], "client-id=app"))
     assert "topic gone" in of_topic
 
@@ -164,19 +173,18 @@ def test_a_declared_password_gives_one_line(job, monkeypatch):
     assert "not compared" in line
 
 
-def test_a_local_journal_only_warns(tmp_path):
+def test_drift_is_not_reverted_unasked_without_a_shared_journal(tmp_path):
     with several_up(tmp_path, {}, 1) as bootstrap:
         bob = Operator(bootstrap, tmp_path / "bob")
         state(bob, "hot", "3d")
-        assert hotfix(bob, "hot", "20d") in state(bob, "hot", "3d").err
-        hotfix(bob, "hot", "20d")
+        assert hotfix(bob, "hot", "20d") in state(bob, "hot", "3d", code=5).err
         state(bob, "hot", "20d")
         assert "reverts" not in state(bob, "hot", "3d").err
 
 
 def test_only_a_prompt_confirms_a_revert_that_deletes_records(bob, job, address, tmp_path, monkeypatch):
     path = tmp_path / "shop.yaml"
-    path.write_text("owner: shop\ntopics: [{name: asked, configs: {retention.ms: 3d}}]")
+    path.write_text("owner: asked\ntopics: [{name: asked, configs: {retention.ms: 3d}}]")
     job("state", "apply", path, "-y")
     name = hotfix(bob, "asked", "20d")
     with api.connect(bootstrap=address) as cluster, pytest.raises(api.Declined, match=name):
@@ -191,7 +199,7 @@ def test_only_a_prompt_confirms_a_revert_that_deletes_records(bob, job, address,
 def test_a_deletion_names_the_hotfix_of_its_topic(bob, job):
     state(job, "d.old", "3d")
     name = hotfix(bob, "d.old", "20d")
-    assert name in state(job, "d.new", "3d", "apply", "--delete", "-y", scope={"topics": ["d.*"]}).err
+    assert name in state(job, "d.new", "3d", "apply", "--delete", "-y", scope={"topics": ["d.*"]}, code=5).err
 
 
 def test_an_edited_export_is_no_drift(bob, job):
@@ -234,7 +242,7 @@ def test_the_printed_entries_adopt_created_resources(bob, job):
 def test_a_resource_that_left_the_files_can_come_back(bob, job, tmp_path):
     def apply(name, *topics):
         (tmp_path / name).write_text(json.dumps({"owner": "two", "topics": [{"name": topic} for topic in topics]}))
-        job("state", "apply", tmp_path / name, "-y", "--on-drift", "keep")
+        job("state", "apply", tmp_path, "-y", "--on-drift", "keep")
 
     apply("a.json", "left")
     apply("b.json", "stayed")
@@ -251,7 +259,14 @@ def test_the_retention_that_a_restore_raised_is_drift(bob, job, tmp_path, was_ap
     if was_applied:
         state(job, topic, "1d")
     bob("topic", "create", topic, "--partitions", "1", "--config", "retention.ms=1d", "--if-not-exists")
-    bob("record", "produce", topic, "--json", stdin=b'{"value": "old", "timestamp": 1000000000000}')
+    bob(
+        "record",
+        "produce",
+        topic,
+        "--json",
+        "--allow=copies-expire",
+        stdin=b'{"value": "old", "timestamp": 1000000000000}',
+    )
     bob("backup", "create", *store, "--topic", topic, "-y")
     bob("topic", "delete", topic, "-y")
     bob("backup", "restore", *store, "--topic", topic, "-y")
@@ -281,7 +296,7 @@ def test_a_piped_plan_is_complete_and_sets_edits_apart(bob, job):
     state(job, "piped", "3d")
     hotfix(bob, "piped", "1d")
     quotas = [{"user": f"piped-{number}", "limits": {"producer_byte_rate": 2**20}} for number in range(30)]
-    lines = state(job, "piped", "3d", "plan", quotas=quotas).out.splitlines()
+    lines = state(job, "piped", "3d", "plan", "--on-drift", "revert", quotas=quotas).out.splitlines()
     assert sum(line.startswith("change the quota of user piped-") for line in lines) == 30
     assert "quota user=piped-0" in next(line for line in lines if "Edits of the files" in line)
     assert lines[-1] == "30 additions, 1 change, 0 deletions, 1 drift reverted"
@@ -300,22 +315,11 @@ def test_only_decisions_are_warnings(bob, job, monkeypatch):
     assert ["no longer declared" in text for text in warnings] == [True, True, False]
 
 
-def test_delete_spares_a_topic_that_has_moved_to_another_owner(job):
-    state(job, "m.moved", "3d")
-    state(job, "m.moved", "3d", owner="heir")
-    state(job, "m.moved", "3d")
-    words, scope = ("apply", "--delete", "-y"), {"topics": ["m.*"]}
-    assert "owner heir" in state(job, "m.own", "3d", *words, scope=scope).err
-    assert "m.moved" in job("topic", "list").out
-    assert "owner heir" in state(job, "m.own", "3d", *words, "--on-drift", "revert", scope=scope).err
-    assert "m.moved" not in job("topic", "list").out
-
-
 def test_keep_names_an_added_setting_and_the_edit_that_it_leaves_out(bob, job):
     words = "apply", "--on-drift", "keep", "-y"
-    assert "warning" not in state(job, "both", "3d", *words, owner="new").err
+    assert "warning" not in state(job, "both", "3d", *words).err
     bob("config", "set", "--topic", "both", "retention.ms=10d", "max.message.bytes=2000000", "-y")
-    kept = state(job, "both", "20d", *words, owner="new").err
+    kept = state(job, "both", "20d", *words).err
     assert (kept.count("edit is not applied"), "write `max.message.bytes: 2000000`" in kept) == (1, True)
 
 
@@ -361,7 +365,7 @@ def test_an_added_setting_is_counted_as_drift_and_its_printed_command_removes_it
 def test_the_drift_check_fails_without_a_record_and_for_a_deleted_topic(bob, job):
     path = declared_file(job, "nightly")
     check = "state", "plan", path, "--fail-on-drift", "--on-drift", "keep"
-    assert "no apply of these files is recorded" in job(*check, code=1).err
+    job(*check, code=1)
     job("state", "apply", path, "-y")
     job(*check)
     bob("topic", "delete", "nightly", "-y")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shlex
 
 import pytest
@@ -17,7 +16,6 @@ from support.drift_story import result
 from support.fakes.state_site import write
 from support.killed_commands import Kill
 from support.ports import free_port
-from support.repository_story import READER, RepositoryStory
 from support.team import Operator
 
 from logctl import api
@@ -25,6 +23,9 @@ from logctl import api
 # ruff: noqa: F811
 JOB = "--prune", "--on-drift", "keep", "-y"
 RETENTION = "retention.ms"
+
+
+READER = "reader"
 
 
 class Site:
@@ -66,12 +67,6 @@ def binding(principal):
 @pytest.fixture
 def file(tmp_path):
     return tmp_path / "kafka/shop.json"
-
-
-@pytest.mark.parametrize("seed", range(int(os.environ.get("LOGCTL_DRIFT_SEEDS", 1))))
-def test_the_cluster_equals_the_files_plus_the_hotfixes(address, tmp_path, seed):
-    suffix = f"-story{seed}"
-    RepositoryStory(Site(address, tmp_path, suffix), tmp_path / "kafka", seed, suffix).play(15, most_commits=3)
 
 
 def changed(result):

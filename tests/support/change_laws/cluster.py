@@ -28,6 +28,7 @@ _SETUP = (
     "partition elect --all --preferred",
 )
 _EMPTY_STATE = 'owner: shop\nscope: {topics: ["*"], acls: ["*"], quotas: ["*"], users: ["*"]}'
+_EMPTY_STATE += "\ntopics: []\nacls: []\nquotas: []\nusers: []"
 _ENTITY_OPTIONS = {"all": "--broker-defaults", "broker": "--broker {}", "group": "--group {}"}
 
 
@@ -48,7 +49,7 @@ def reset(reader, operator):
 
     for name, text in {**FILES, "empty.yaml": _EMPTY_STATE}.items():
         Path(name).write_text(text)
-    run("state apply empty.yaml --delete --on-drift revert -y")
+    run("state apply empty.yaml --delete --on-drift revert --take-over shop -y")
     run("topic delete __transaction_state --internal --if-exists -y")  # brokers create it for FindCoordinator
     run("group delete billing shipping --if-exists -y")
     for kind, name, field in reader.read():

@@ -61,7 +61,7 @@ EXAMPLES = (
     "topic create events --partitions 2 --replication-factor 2 --config retention.ms=7d",
     "topic clone orders orders-v2",
     "topic delete orders-v2 prices",
-    "state apply state.yaml --delete",
+    "state apply state.yaml --delete --on-drift revert",
 )
 """In this order, each command has something to do. Random runs vary the commands with ALTERNATIVES."""
 

@@ -7,27 +7,31 @@ from unit.admin.state.test_state_plans import seen
 
 from logctl.admin.acls.rules import Rule
 from logctl.admin.journal.applied import applied_from
-from logctl.admin.state.commits import read_commits, with_forks_as_clones
+from logctl.admin.state.drift_guard import STATE_FILES_KIND
 from logctl.admin.state.files import load_state
-from logctl.admin.state.locations import FileLocations
-from logctl.admin.state.owners import Ownership
+from logctl.admin.state.homes import GivenFiles
+from logctl.admin.state.owners import OwnerOptions, Ownership
 from logctl.admin.state.plan import ApplyState
 from logctl.admin.state.three_way import LastApplied
-from logctl.admin.state.unmerged import read_checkout
 
 
-def planned(
-    paths, snapshot, entries, *, deletes=False, prunes=False, parameters=None, take_over=(), operator=None, **options
-):
+def ownership_of(declared, entries):
+    return Ownership(declared, entries, GivenFiles((), {}, is_shared=False), OwnerOptions())
+
+
+def planned(paths, snapshot, entries, *, deletes=False, prunes=False, parameters=None, is_shared=True, **options):
+    owners = OwnerOptions(options.pop("take_over", ()), options.pop("hotfix", False), options.pop("owner", None))
     declared = load_state(paths, deletes=deletes, prunes=prunes, parameters=parameters)
-    locations = with_forks_as_clones(FileLocations(paths, declared.files, parameters or {}), declared, entries)
-    ownership, last = Ownership(declared, entries, locations, take_over), LastApplied(entries)
-    last = last._replace(keeps_unrecorded=options.pop("keeps_unrecorded", False))
-    if operator:
-        checkout = read_checkout(locations, is_outside=bool(ownership.repository_claims))._replace(operator=operator)
-        last = last._replace(checkout=checkout, commits=read_commits(locations, declared, entries))
+    ownership = Ownership(declared, entries, GivenFiles(paths, parameters or {}, is_shared=is_shared), owners)
+    last = LastApplied(entries, keeps_unrecorded=options.pop("keeps_unrecorded", False))
     declared = declared._replace(removals=ownership.removals(declared.removals))
     return ApplyState(declared, last_applied=last, ownership=ownership, **options).plan(snapshot)
+
+
+def refusals(plan):
+    """Return the kinds for which the plan's apply is refused."""
+    plan = STATE_FILES_KIND.check_assessed(plan, None)
+    return {entry.kind for entry in plan.consequences if entry.refuses}
 
 
 def rule(name):
@@ -51,7 +55,10 @@ class StateSite:
         return planned([*map(str, paths)], snapshot, self.entries, **{"on_drift": "keep", **options})
 
     def apply(self, *paths, **options):
+        """Carry out the plan, unless it is refused. Return the plan."""
         plan = self.plan(*paths, **options)
+        if refusals(plan):
+            return plan
         for (kind, name), _, after in plan.without_implied_changes().changes:
             if kind == "acl":
                 (self.readers.discard if after is None else self.readers.add)(name.split()[1].removeprefix("User:"))
@@ -66,10 +73,6 @@ class StateSite:
         for name in plan.state_files.forgotten:
             del self.entries[name]
         return plan
-
-    def as_release_0_7_0(self):
-        """Leave the record as that release writes it."""
-        self.entries = {name: entry._replace(locations={}, dropped=()) for name, entry in self.entries.items()}
 
 
 def write(path, owner, topics=(), readers=(), **sections):

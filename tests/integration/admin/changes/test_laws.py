@@ -144,7 +144,7 @@ def test_random_changes(judge, operator, seed):
         "compact trigger prices",
         "partition transfer-leader orders:1 --to 3",
         "node drain 3",
-        "state apply state.yaml --delete --allow keys-split",
+        "state apply state.yaml --delete --on-drift revert --allow keys-split",
     ],
 )
 def test_a_crash_at_each_write(new_judge, operator, line):

@@ -239,7 +239,8 @@ def test_the_workflow_keeps_a_hotfix_from_a_copy_of_its_file(team, tmp_path):
     repository, text = Repository(team, tmp_path), "owner: copy\ntopics: [{name: shop.c, configs: {retention.ms: 3d}}]"
     repository.push(commit := repository.commit(text))
     (copy := tmp_path / "copy.yaml").write_text(text.replace("3d", "20d"))
-    assert "outside repository" in " ".join(team.admin(f"state apply {copy} -y").err.split())
+    team.admin(f"state apply {copy} -y", code=5)
+    team.admin(f"state apply {copy} --hotfix -y")
     repository.push(commit)
     assert team.retention_ms("shop.c") == 20 * DAY_MS
 

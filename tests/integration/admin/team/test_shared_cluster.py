@@ -6,9 +6,9 @@ import shlex
 
 import pytest
 from integration.admin.team.test_prefix_owner import Site, new_node
-from integration.admin.team.test_unmerged import LONG, MAIN, SHORT, Repository
 from support.fakes.state_site import write
 from support.ports import free_port
+from support.repository_story import Repository
 from support.team import Operator
 
 from logctl.admin.configs.closing_marker import marked
@@ -36,16 +36,18 @@ def text(result):
 
 
 def test_the_job_keeps_a_hotfix_from_a_working_copy_and_names_the_author(site, tmp_path):
-    (tmp_path / "repo").mkdir()
     repository, job = Repository(tmp_path / "repo"), Operator(site.address, tmp_path / "job")
-    line = f"state apply {repository.root}/kafka --prune -y"
+    repository.commit(topics={"a": DAYS_90}, readers=["web"])
+    line = f"state apply {repository.checkout('shallow')}/kafka --prune -y"
     job(*line.split())
-    repository.edit({"topics": {"a": LONG, "b": SHORT}, "readers": ["web"]})
-    site.admin(line)
-    repository.edit(MAIN)
+    edited = write(repository.checkout() / "kafka/state.yaml", "shop", {"a": DAYS_400}, ["web"]).parent
+    site.admin(f"state plan {edited} --prune")
+    assert {"--hotfix", "--take-over"} <= {*text(site.admin(f"state apply {edited} --prune -y", code=5)).split()}
+    site.admin(f"state apply {edited} --prune --hotfix -y")
+    site.admin("acl revoke --principal User:web --operation read --topic t --allow opened-to-everyone,access-open -y")
     for _ in range(2):
         shown = text(job(*line.split(), "--on-drift", "keep"))
-        assert len(re.findall(r"drift is kept: .*? by \S+ at \S+, in change", shown)) == 3, shown
+        assert len(re.findall(r"drift is kept: .*? by \S+ at \S+, in change", shown)) == 2, shown
         assert "only by drift" in shown
     assert "gives back withdrawn access" in text(job(*line.split(), code=5))
 

@@ -6,26 +6,15 @@ import pytest
 from support.fakes.fixed_results import fix_results
 
 from logctl.admin.journal import applied
-from logctl.admin.journal.applied import Applied, Claim
+from logctl.admin.journal.applied import Applied
 
 ENTRY = Applied("topic/t", {"retention.ms": "9"}, unconfirmed={}, owner="shop", file="shop.yaml")
 
 
-def test_an_entry_without_an_owner_has_no_claim():
-    assert ENTRY._replace(owner="").claims() == []
-
-
-@pytest.mark.parametrize(
-    ("claim", "file"),
-    [
-        (Claim("shop", "git"), "shop.yaml"),
-        (Claim("web", "git"), ""),
-        (Claim("web", "git", path="a/web.yaml"), "web.yaml"),
-    ],
-)
-def test_a_new_owner_does_not_inherit_the_file_of_the_old_owner(claim, file):
-    entry = ENTRY.with_claims([claim])
-    assert (entry.claims(), entry.file) == ([claim], file)
+@pytest.mark.parametrize(("owner", "file"), [("shop", "shop.yaml"), ("web", "")])
+def test_a_new_owner_does_not_inherit_the_file_of_the_old_owner(owner, file):
+    entry = ENTRY.with_owners([owner, "mail"])
+    assert (entry.owners, entry.file) == ([owner, "mail"], file)
 
 
 @pytest.mark.parametrize(("owner", "stored"), [("", [{"retention.ms": "5"}]), ("shop", [])])

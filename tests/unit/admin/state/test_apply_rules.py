@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.fakes.fixed_results import commands_in
-from support.fakes.state_site import acl_entry, rule
+from support.fakes.state_site import acl_entry, ownership_of, rule
 from support.harm import is_refusing
 from unit.admin.changes.test_plans import topic
 from unit.admin.state.test_state_plans import seen
@@ -18,13 +18,11 @@ from logctl.admin.configs.closing_marker import marked
 from logctl.admin.journal.applied import Applied, applied_from
 from logctl.admin.journal.team_topics import RULES_TOPIC
 from logctl.admin.quotas import quotas
-from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import undeclared_resources
 from logctl.admin.state.files import declared_in
 from logctl.admin.state.kind_plan import empty_kind_plan
-from logctl.admin.state.owners import Ownership
 from logctl.admin.state.plan import ApplyState
-from logctl.admin.state.remarks import is_first_apply, with_remarks
+from logctl.admin.state.remarks import with_remarks
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import LastApplied
 from logctl.admin.team.temporary_settings import TemporarySettings
@@ -42,7 +40,7 @@ def state(text, removals=KEEP, *, last=None, checks_drift=False, **fields):
     declared = declared_in(documents_in(f"owner: a\n{dedent(text)}", "s.yaml"))
     declared = declared._replace(removals=removals, checks_drift=checks_drift)
     if last:
-        fields |= {"last_applied": last, "ownership": Ownership(declared, last.entries)}
+        fields |= {"last_applied": last, "ownership": ownership_of(declared, last.entries)}
     return ApplyState(declared, **fields)
 
 
@@ -76,7 +74,7 @@ def test_a_scope_reads_all_resources_of_its_kind(kind, pattern, read):
 def test_an_acl_on_the_teams_rules_is_deleted_only_by_a_scope_with_that_name(names, is_deleted):
     scope = [{"principal": f"User:{who}", "resource_name": name} for who in ("web", "mail") for name in names]
     snapshot = seen(rules=(rule("web")._replace(resource_name=RULES_TOPIC),))
-    assert bool(state(f"scope: {{acls: {scope}}}", DELETE).plan(snapshot).steps) is is_deleted
+    assert bool(state(f"scope: {{acls: {scope}}}\nacls: []", DELETE).plan(snapshot).steps) is is_deleted
 
 
 @pytest.mark.parametrize(
@@ -84,7 +82,7 @@ def test_an_acl_on_the_teams_rules_is_deleted_only_by_a_scope_with_that_name(nam
     [(["*"], True, 0, 0), (["*"], False, 0, 1), (["t"], True, 1, 0)],
 )
 def test_a_topic_of_a_service_is_deleted_only_by_a_scope_with_its_name(scopes, is_certain, steps, warnings):
-    text = f"scope: {{topics: {scopes}}}\n---\nowner: b\nscope: {{users: ['*']}}"
+    text = f"scope: {{topics: {scopes}}}\ntopics: []\n---\nowner: b\nscope: {{users: ['*']}}"
     apply = state(text, DELETE, service_topics={"t": ServiceTopic(None, "state", is_certain)})
     plan = apply.plan(seen(topic("t")))
     assert (len(plan.steps), len(plan.warnings)) == (steps, warnings)
@@ -162,15 +160,6 @@ def test_an_existing_topic_is_adopted_unless_a_file_declares_it_already(declared
     assert [one.name for one in plan.state_files.adopted_topics] == adopted
 
 
-@pytest.mark.parametrize(
-    ("missing", "topics", "is_refused"), [("a" * 40, [], True), ("a" * 40, ["t"], False), ("", [], False)]
-)
-def test_an_outdated_checkout_matters_only_if_the_plan_has_steps(missing, topics, is_refused):
-    apply = state("topics: [{name: t}]", last=LastApplied(commits=Commits(missing=missing)), on_drift="keep")
-    plan = apply.plan(seen(*map(topic, topics)))
-    assert ("old-files-applied" in kinds(plan), is_refusing(plan)) == (is_refused, is_refused)
-
-
 def test_only_prune_fails_for_a_dropped_topic_that_cannot_be_described():
     hidden = {"old": AccessDenied("denied")}
     assert len(state("topics: [{name: t}]", hidden_topics=hidden).plan(seen(topic("t"))).warnings) == 1
@@ -185,26 +174,16 @@ def test_a_topic_with_the_name_of_a_super_user_is_pruned_without_a_prompt():
     assert (len(plan.steps), is_refusing(plan)) == (1, False)
 
 
-@pytest.mark.parametrize(
-    ("removals", "steps", "warns"),
-    [(KEEP, 0, False), (DELETE, 0, False), (DELETE._replace(overrules_others=True), 1, True)],
-)
-def test_delete_names_the_topic_of_another_owner_whether_it_goes_or_stays(removals, steps, warns):
-    plan = state("scope: {topics: ['*']}", removals._replace(holder=lambda _: "b declares")).plan(seen(topic("t")))
-    assert (len(plan.steps), "other-owner" in kinds(plan)) == (steps, warns)
-    assert any("b declares" in text for text in plan.warnings) is removals.deletes
-
-
 def test_delete_alone_removes_a_dropped_topic_in_scope():
-    apply = state("scope: {topics: ['*']}", DELETE._replace(left_behind={"topic/t": "a"}))
+    apply = state("scope: {topics: ['*']}\ntopics: []", DELETE._replace(left_behind={"topic/t": "a"}))
     assert len(apply.plan(seen(topic("t"))).steps) == 1
 
 
-def test_prune_alone_removes_a_dropped_topic_in_scope_unless_another_file_holds_it():
-    removals = PRUNE._replace(left_behind={"topic/t": "a"})
-    assert len(state("scope: {topics: ['*']}", removals).plan(seen(topic("t"))).steps) == 1
-    plan = state("topics: []", removals._replace(holder=lambda _: "b declares")).plan(seen(topic("t")))
-    assert (plan.steps, ["b declares" in text for text in plan.warnings]) == ((), [True])
+def test_prune_alone_removes_a_dropped_topic_in_scope():
+    assert (
+        len(state("scope: {topics: ['*']}", PRUNE._replace(left_behind={"topic/t": "a"})).plan(seen(topic("t"))).steps)
+        == 1
+    )
 
 
 def test_delete_leaves_the_credentials_of_a_user_without_declared_mechanisms():
@@ -249,7 +228,7 @@ def test_other_iterations_are_drift_in_a_drift_check_and_else_an_edit(iterations
 )
 def test_a_password_that_an_operator_has_set_is_drift_that_can_be_kept(fields, on_drift, drift, steps):
     change = SimpleNamespace(plan_id="p", by="b", at="1", login=None, overrides=(), is_of_state_files=False)
-    authors = SimpleNamespace(of_password=lambda _: change, is_earlier_hotfix=lambda _: False)
+    authors = SimpleNamespace(of_password=lambda _: change, is_earlier_hotfix=lambda _: False, of=lambda _: None)
     last = LastApplied(authors=lambda _: authors)
     plan = state(f"users: [{{name: u{fields}}}]", last=last, on_drift=on_drift, set_passwords=True).plan(LOGIN)
     assert ([one.field for one in plan.state_files.drift], len(plan.steps)) == (drift, steps)
@@ -268,14 +247,6 @@ def test_a_first_apply_warns_of_created_access_but_not_of_changed_access():
     text = f"users: [{{name: u, password: 'env:X', mechanisms: [{SHA_256}, {SHA_512}]}}]"
     plan = state(text, last=LastApplied(), on_drift="keep").plan(LOGIN)
     assert (actions(plan), "first-apply" in kinds(plan)) == (["user.set"], False)
-
-
-@pytest.mark.parametrize(
-    ("was_applied", "owner", "is_first"), [(False, "", True), (True, "", False), (False, "b", False)]
-)
-def test_an_apply_of_the_files_or_of_one_of_their_resources_was_the_first(was_applied, owner, is_first):
-    ownership = SimpleNamespace(was_applied=was_applied, declared_names=["topic/t", "topic/new"])
-    assert is_first_apply(ownership, LastApplied({"topic/t": Applied("topic/t", owner=owner)})) is is_first
 
 
 ALL = rule("web")._replace(operation="all")

@@ -6,16 +6,12 @@ import pytest
 
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied, applied_name
-from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import Compared
-from logctl.admin.state.new_record import new_record
-from logctl.admin.state.owners import Rivals
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
-from logctl.admin.state.unmerged import Checkout
 
 TOPIC, QUOTA, EXISTS = Resource("topic", "t"), Resource("quota", "user=a"), {"exists": "true"}
-ITEM, RIVALS = SimpleNamespace(where="f:1", wanted=None), {"topic/t": Rivals(["mail"], False)}
+ITEM = SimpleNamespace(where="f:1", wanted=None)
 ONE, TWO = {"x": "1"}, {"x": "2"}
 
 
@@ -71,14 +67,6 @@ def test_a_resource_that_had_left_files_and_cluster_is_created_as_an_edit():
     assert (fields_of(found.drift()), fields_of(found.edits())) == ([], ["exists"])
 
 
-def test_a_colleagues_unmerged_removal_or_creation_is_drift_of_the_existence():
-    last, marked = {"checkout": Checkout("bob")}, {"unmerged_by": "ann"}
-    removed = compare(TWO, ONE, None, entry=marked | {"declared": [], "unmerged": EXISTS}, last=last)
-    created = compare(None, ONE, TWO, entry=marked | {"unmerged": {"exists": None}}, last=last)
-    assert fields_of(removed.drift()) == fields_of(created.drift()) == ["exists"]
-    assert [entry.values for entry in removed.new_entries({(TOPIC, "exists")})] == [existing(ONE)]
-
-
 def test_a_stray_resource_comes_with_the_entry_that_would_declare_it():
     compared = Compared(TOPIC, "a", {}, EXISTS, entry={"name": "t"})
     [found] = Comparison(LastApplied(), [compared], {}, Removals(), was_applied=True).drift()
@@ -108,7 +96,6 @@ def test_drift_is_also_an_edit_if_the_file_has_changed_its_declaration(declared,
         ({}, {}, TWO, {"last": journal(deletion=change("6")), "topic_id": "new"}, False),
         (ONE, ONE, {"y": "1"}, {"topic_id": "new"}, True),
         (ONE, ONE, TWO, {"topic_id": "new", "entry": {"topic_id": ""}}, False),
-        ({"partitions": "3"}, {"partitions": "3"}, {"partitions": "2"}, {"last": {"rivals": RIVALS}}, False),
         (ONE, ONE | {"partitions": "3"}, TWO | {"partitions": "2"}, {}, False),
     ],
 )
@@ -123,21 +110,10 @@ def test_a_restore_explains_only_the_missing_partitions(is_restored, fields):
     assert fields_of(one for one in found.drift() if one.is_restored) == fields
 
 
-APPLY = change("6", by_files=True)
-
-
-@pytest.mark.parametrize(
-    ("case", "author"),
-    [
-        ({"last": journal(change("6"))}, "6"),
-        ({"last": journal(APPLY)}, None),
-        ({"last": journal(APPLY) | {"rivals": RIVALS}}, "6"),
-        ({"last": journal(APPLY), "entry": {"unmerged": ONE, "unmerged_by": "ann"}}, "6"),
-        ({"last": journal(change("8"), change("7", by_files=True))}, "7"),
-    ],
-)
-def test_an_apply_is_the_author_of_drift_only_as_a_rival_a_branch_or_a_deletion(case, author):
-    assert [one.author and one.author.id for one in compare(ONE, ONE, TWO, **case).drift()] == [author]
+@pytest.mark.parametrize("by_files", [False, True])
+def test_drift_names_the_change_that_has_made_it(by_files):
+    [found] = compare(ONE, ONE, TWO, last=journal(change("6", by_files=by_files))).drift()
+    assert found.author.id == "6"
 
 
 def test_a_change_that_is_no_newer_than_a_killed_apply_is_no_drift():
@@ -192,37 +168,3 @@ def test_kept_drift_of_a_first_apply_records_the_declared_value():
 def test_a_record_of_release_0_7_0_has_all_settings_once_a_file_listed_them(was_complete, is_complete):
     [entry] = compare({}, {}, {}, entry={"is_complete": was_complete}, is_complete=is_complete).new_entries(())
     assert entry.has_all_fields is (was_complete or is_complete)
-
-
-def stored(entry, *, is_own=True, is_gone=False, others=(), **last):
-    """Return the names of the entries that an apply without changes stores, and of those that it removes."""
-    ownership = SimpleNamespace(
-        left_behind=lambda: [entry.name] * is_gone,
-        declared_names=[entry.name] * is_own,
-        with_claims=lambda *_: [entry._replace(declared=[]) if is_gone else entry],
-    )
-    last = LastApplied({one.name: one for one in (entry, *others)}, **last)
-    entries, forgotten = new_record(last, ownership, (), (), set(), deletes=False)
-    return [one.name for one in entries], forgotten
-
-
-ENTRY, COMMIT = Applied("topic/t", declared=["exists"]), Applied("commit/c")
-EDITED = Checkout("bob", ("commit", "content"))
-
-
-@pytest.mark.parametrize(
-    ("entry", "case", "expected"),
-    [
-        (ENTRY, {}, ([], [])),
-        (ENTRY._replace(unconfirmed=ONE), {}, (["topic/t"], [])),
-        (ENTRY._replace(unconfirmed=ONE), {"is_own": False}, ([], [])),
-        (ENTRY, {"unshared": ["topic/t"]}, (["topic/t"], [])),
-        (ENTRY, {"is_own": False, "is_gone": True}, ([], ["topic/t"])),
-        (ENTRY, {"commits": Commits(records=[COMMIT])}, (["commit/c"], [])),
-        (ENTRY, {"commits": Commits(records=[COMMIT]), "others": [COMMIT]}, ([], [])),
-        (ENTRY, {"commits": Commits(records=[COMMIT]), "checkout": EDITED}, ([], [])),
-        (ENTRY, {"commits": Commits(records=[COMMIT], missing="a"), "checkout": EDITED}, (["commit/c"], [])),
-    ],
-)
-def test_an_apply_without_changes_stores_only_what_the_shared_record_lacks(entry, case, expected):
-    assert stored(entry, **case) == expected

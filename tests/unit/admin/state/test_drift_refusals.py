@@ -6,9 +6,8 @@ import pytest
 from support.fakes.fixed_results import fix_results
 from support.harm import is_refusing
 
-from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.consequence import note
 from logctl.admin.changes.drift import Author, Difference
-from logctl.admin.changes.effect import Effect, Risk
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Change, Plan, StateFiles
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -16,17 +15,15 @@ from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget, C
 from logctl.admin.journal.applied import Applied
 from logctl.admin.journal.declarations import StoredDeclaration
 from logctl.admin.state import drift_guard, plan_rights, pruned
-from logctl.admin.state.drift_text import unused_reverts, with_decisions
-from logctl.admin.state.lost_topics import recreation_warnings
+from logctl.admin.state.drift_text import recreation_warnings, unused_reverts, with_decisions
 from logctl.admin.state.three_way import LastApplied
 from logctl.client.deadline import Deadline
-from logctl.common.errors import AccessDenied, Declined, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.wire.primitives import uuid_text
 
 TOPIC, ACL = Resource("topic", "t"), Resource("acl", "allow User:a read on topic *")
 SETTING = Difference(TOPIC, "segment.ms", "1", "2", where="f:1")
 REVOKED = Difference(ACL, "exists", None, "true", where="f:2", author=Author("plan", "ann", "2"))
-DELETION = (Effect(Risk.DESTRUCTIVE, resource=TOPIC, deletes=True),)
 
 
 def session(warnings):
@@ -36,12 +33,10 @@ def session(warnings):
 @pytest.mark.parametrize(
     ("on_drift", "options", "stops"),
     [
-        (None, {}, False),
+        (None, {}, True),
         ("revert", {}, False),
         ("keep", {}, True),
-        ("refuse", {}, True),
-        ("revert", {"prunes": True}, True),
-        (None, {"checks_drift": True}, True),
+        ("revert", {"is_needed": True}, True),
     ],
 )
 def test_unreadable_applied_values_stop_the_choices_that_depend_on_them(monkeypatch, on_drift, options, stops):
@@ -75,36 +70,21 @@ def checked(monkeypatch, *, is_shared=True, effects=(), consequences=(), **files
     ("drift", "case", "is_refused"),
     [
         (REVOKED, {}, True),
-        (REVOKED, {"is_shared": False}, False),
+        (REVOKED, {"is_shared": False}, True),
         (REVOKED, {"on_drift": "revert"}, False),
         (REVOKED._replace(is_chosen=True), {}, False),
         (REVOKED._replace(is_chosen=True), {"on_drift": "refuse"}, False),
         (REVOKED._replace(is_kept=True), {"on_drift": "keep"}, False),
-        (SETTING, {}, False),
+        (SETTING, {}, True),
+        (SETTING, {"on_drift": "refuse"}, True),
     ],
 )
-def test_yes_does_not_confirm_a_harmful_revert_that_nobody_chose(monkeypatch, drift, case, is_refused):
+def test_a_revert_is_refused_unless_an_option_chooses_it(monkeypatch, drift, case, is_refused):
     plan = checked(monkeypatch, drift=(drift,), **case)
     assert is_refusing(plan) is is_refused
     assert [one.kind for one in plan.consequences] == [
         "drift-kept" if drift.is_kept else "hotfix-reverted" if is_refused else "changes-reverted"
     ]
-
-
-@pytest.mark.parametrize("on_drift", ["keep", "refuse"])
-def test_keep_and_refuse_stop_even_a_harmless_revert(monkeypatch, on_drift):
-    with pytest.raises(Declined):
-        checked(monkeypatch, drift=(SETTING,), on_drift=on_drift)
-
-
-@pytest.mark.parametrize("drift", [(), (SETTING,)])
-@pytest.mark.parametrize(
-    ("effects", "on_drift", "is_refused"), [(DELETION, None, True), ((), None, False), (DELETION, "revert", False)]
-)
-def test_yes_deletes_no_records_from_an_outdated_checkout(monkeypatch, drift, effects, on_drift, is_refused):
-    outdated = (warning("outdated-checkout", "the checkout is outdated"),)
-    plan = checked(monkeypatch, drift=drift, effects=effects, on_drift=on_drift, consequences=outdated)
-    assert is_refusing(plan) is is_refused
 
 
 def test_a_recreated_topic_gets_one_warning_with_the_restore_command(monkeypatch):
@@ -179,25 +159,12 @@ def test_a_denied_plan_asks_for_no_more_rights_than_it_lacks(monkeypatch, sectio
     assert commands == [f"logctl acl grant --principal User:ci {grant}" for grant in grants]
 
 
-def test_only_the_harmful_revert_is_marked_as_refused_and_the_edits_are_set_apart(monkeypatch):
+def test_the_harmful_revert_comes_first_and_the_edits_are_set_apart(monkeypatch):
     plan = checked(monkeypatch, drift=(SETTING, REVOKED), edits=(SETTING._replace(field="x"),))
     harmful, harmless, edit = plan.consequences
-    assert (harmful.kind, harmless.kind, edit.kind) == ("hotfix-reverted", "changes-reverted", "file-edited")
+    assert (harmful.fields["field"], harmless.fields["field"], edit.kind) == ("exists", "segment.ms", "file-edited")
     [confirmed] = checked(monkeypatch, drift=(REVOKED,), on_drift="revert").consequences
     assert not confirmed.refuses
-
-
-@pytest.mark.parametrize(
-    ("field", "is_unmerged", "is_refused"), [("exists", True, True), ("exists", False, False), ("x", True, False)]
-)
-def test_yes_deletes_no_topic_that_a_colleagues_branch_declares(monkeypatch, field, is_unmerged, is_refused):
-    drift = Difference(TOPIC, field, "true", None, is_unmerged=is_unmerged)
-    assert is_refusing(checked(monkeypatch, drift=(drift,), effects=DELETION)) is is_refused
-
-
-def test_a_current_checkout_deletes_records_with_yes(monkeypatch):
-    plan = checked(monkeypatch, drift=(), effects=DELETION, consequences=(warning("undeclared", "other"),))
-    assert not is_refusing(plan)
 
 
 @pytest.mark.parametrize(("applied", "fields"), [("1", ["x"]), ("2", []), (None, [])])
@@ -209,6 +176,25 @@ def test_a_saved_plan_finds_the_drift_that_it_would_revert(monkeypatch, applied,
         f"{STATE_FILES_TITLE}owner a", (change,), state_files=StateFiles(drift=None), wants=SnapshotRequest(("t",))
     )
     assert [one.field for one in drift_guard._with_drift_warnings(plan, session([])).state_files.drift or ()] == fields
+
+
+@pytest.mark.parametrize(
+    ("kind", "at", "kinds"),
+    [
+        ("left-behind", "1", []),
+        ("left-behind", "3", ["old-files-applied"]),
+        ("unmerged-files", "1", ["unmerged-files"]),
+    ],
+)
+def test_a_saved_plan_is_refused_for_a_review_and_after_a_later_apply(monkeypatch, kind, at, kinds):
+    entry = Applied("topic/t", {"exists": "true"}, declared=["exists"], owner="b", at=at)
+    fix_results(monkeypatch, drift_guard, read_last_applied=LastApplied({entry.name: entry}))
+    files = StateFiles(forgotten=["topic/t"], on_drift="revert", planned_at="2")
+    plan = Plan(f"{STATE_FILES_TITLE}owner a", (Change(TOPIC, {}, None),), consequences=(note(kind, "text"),))
+    plan = drift_guard._with_drift_warnings(
+        plan._replace(state_files=files, wants=SnapshotRequest(("t",))), session([])
+    )
+    assert [one.kind for one in plan.consequences if one.refuses] == kinds
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""What protects a hotfix from a first declaration, from outdated files and from --prune, and recreated topics."""
+"""What protects a hotfix from a first declaration and from --prune, and recreated topics."""
 
 from types import SimpleNamespace
 
@@ -12,15 +12,12 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied
 from logctl.admin.state import plan, remarks
 from logctl.admin.state.authors import Authors
-from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.drift_text import kept_warning, with_decisions
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
-from logctl.admin.state.unmerged import Checkout
 
 TOPIC, USER = Resource("topic", "t"), Resource("user", "root")
-EDITED = Checkout("bob", ("commit", "content"), is_edited=True)
 
 
 def drift(last, declared, present, **fields):
@@ -51,15 +48,6 @@ def test_a_protected_first_declaration_deletes_no_records(field, present, declar
 
 
 @pytest.mark.parametrize(
-    ("checkout", "declared", "expected"),
-    [(Checkout("bob"), "1", [True]), (Checkout("bob"), "3", [True]), (EDITED, "1", [True]), (EDITED, "3", [])],
-)
-def test_a_colleagues_unmerged_value_is_drift_unless_this_copy_edits_it_too(checkout, declared, expected):
-    last = LastApplied(recorded({"x": "2"}, unmerged={"x": "1"}, unmerged_by="ann"), checkout=checkout)
-    assert [one.is_unmerged for one in drift(last, {"x": declared}, {"x": "2"})] == expected
-
-
-@pytest.mark.parametrize(
     ("partitions", "topic_id", "is_recreated"),
     [("4", "old", False), ("4", "", False), ("4", "new", True), ("2", "", True)],
 )
@@ -70,34 +58,21 @@ def test_another_id_or_fewer_partitions_show_a_recreated_topic(partitions, topic
 
 
 @pytest.mark.parametrize(
-    ("on_drift", "checkout", "is_refused"),
+    ("resource", "on_drift", "is_restored", "kinds"),
     [
-        (None, Checkout(), False),
-        (None, EDITED, True),
-        ("keep", Checkout(), True),
-        ("refuse", Checkout(), True),
-        ("revert", EDITED, False),
+        (USER, "keep", False, ["first-apply"]),
+        (USER, None, False, []),
+        (USER, None, True, ["withdrawn-access-returns"]),
+        (USER, "revert", True, []),
+        (TOPIC, "keep", True, []),
     ],
 )
-def test_yes_does_not_apply_outdated_files_that_were_edited_or_must_protect(on_drift, checkout, is_refused):
-    last = LastApplied(checkout=checkout, commits=Commits(missing="a" * 40))
-    assert remarks.outdated_warning(last, on_drift).refuses is is_refused
-
-
-@pytest.mark.parametrize(
-    ("resource", "on_drift", "owner", "warns"),
-    [
-        (USER, "keep", "", True),
-        (USER, None, "", False),
-        (USER, "keep", "a", False),
-        (TOPIC, "keep", "", False),
-    ],
-)
-def test_a_first_apply_names_the_access_that_it_creates(resource, on_drift, owner, warns):
-    ownership = SimpleNamespace(was_applied=False, declared_names=["topic/t"])
-    last = LastApplied({"topic/t": Applied("topic/t", owner=owner)})
-    edits = [Difference(resource, "exists", None, "true")]
-    assert bool(remarks.first_access_warnings(edits, ownership, last, on_drift)) is warns
+def test_a_first_apply_after_a_restore_creates_no_access_unasked(resource, on_drift, is_restored, kinds):
+    edits, comparison = (
+        [Difference(resource, "exists", None, "true")],
+        SimpleNamespace(has_restored_topic=lambda: is_restored),
+    )
+    assert [one.kind for one in remarks.first_access_warnings(edits, comparison, on_drift)] == kinds
 
 
 @pytest.mark.parametrize(

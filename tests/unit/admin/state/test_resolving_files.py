@@ -39,16 +39,17 @@ def resolve(site, monkeypatch):
 
     monkeypatch.setattr(imports, "observe_topics", observe_topics)
     fix_results(monkeypatch, imports, may_have_unfinished_work=False, factor_changes=None, identified_cluster=None)
-    fix_results(monkeypatch, imports, topics_with_interim_settings=(), need=None)
+    fix_results(monkeypatch, imports, topics_with_interim_settings=(), need=None, is_shared=False)
     return run
 
 
-@pytest.mark.parametrize("options", [{"prune": True}, {"taken_over": ("shop",)}])
-def test_prune_and_take_over_fail_without_the_record_and_a_plain_apply_does_not(resolve, options):
+@pytest.mark.parametrize("options", [{"on_drift": None}, {"prune": True}, {"delete": True}])
+def test_only_an_apply_that_reverts_all_and_removes_nothing_runs_without_the_record(resolve, options):
     write(A, "shop", ["t"])
-    assert resolve(APPLY, OperationFailed("down")).last_applied is None
+    reverting = APPLY._replace(on_drift="revert")
+    assert resolve(reverting, OperationFailed("down")).last_applied is None
     with pytest.raises(OperationFailed):
-        resolve(APPLY._replace(**options), OperationFailed("down"))
+        resolve(reverting._replace(**options), OperationFailed("down"))
 
 
 def test_only_a_drift_check_needs_an_earlier_apply(site, resolve):
@@ -145,7 +146,7 @@ def test_the_files_in_subfolders_are_read_with_the_parameters_of_the_command(sit
     Path("kafka/sub").mkdir(parents=True)
     Path("kafka/a.yaml").write_text(text % "a"), Path("kafka/sub/b.yaml").write_text(text % "b")
     declared = load_state(["kafka"], parameters={"env": "dev"})
-    assert (list(declared.in_subfolders), declared.parameters) == ([("topics", "dev.b")], {"env": "dev"})
+    assert list(declared.in_subfolders) == [("topics", "dev.b")]
 
 
 def test_keeping_the_drift_of_a_service_leaves_its_other_operations(resolve, monkeypatch):

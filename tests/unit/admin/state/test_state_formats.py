@@ -13,7 +13,7 @@ from unit.admin.state.test_state_plans import seen, sentences
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import load_state
 from logctl.admin.state.plan import ApplyState
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import UsageError
 
 WITH_PARAMETERS = """\
 parameters:
@@ -143,21 +143,34 @@ def test_what_a_subfolder_declares_is_not_deleted(load, tmp_path):
     (tmp_path / "team").mkdir()
     (tmp_path / "team/orders.yaml").write_text(STRIMZI)
     (tmp_path / "team/schema.json").write_text('{"type": "string"}')
-    declared = load("owner: strimzi\nscope: {topics: ['*']}")
+    declared = load("owner: strimzi\nscope: {topics: ['*']}\ntopics: []")
     assert "not read: team/orders.yaml;" in ApplyState(declared).plan(seen(topic("Orders"))).warnings[0]
-    with pytest.raises(OperationFailed, match=r"topic Orders, which team/orders\.yaml:1 declares"):
-        ApplyState(load_state(["."], deletes=True)).plan(seen(topic("Orders")))
+    assert not ApplyState(load_state(["."], deletes=True)).plan(seen(topic("Orders"))).steps
     assert not load_state([".", "team/orders.yaml"]).warnings
     (tmp_path / "team/typo.yaml").write_text("kind: KafkaTopic\nspec: [")
     with pytest.raises(UsageError, match="typo"):
         load_state(["."], deletes=True)
 
 
-@pytest.mark.parametrize("topics", ["[{name: old}]", "{{ topics }}"])
-def test_an_archived_file_or_a_template_only_causes_a_warning(load, tmp_path, topics):
-    (tmp_path / "archive").mkdir()
-    (tmp_path / "archive/old.yaml").write_text(f"owner: a\ntopics: {topics}")
+def test_a_state_file_in_a_subfolder_keeps_its_topics(load, tmp_path):
+    (tmp_path / "team").mkdir()
+    (tmp_path / "team/old.yaml").write_text("owner: b\ntopics: [{name: old}]")
     load("owner: a\nscope: {topics: ['*']}\ntopics: []")
-    plan = ApplyState(load_state(["."], deletes=True)).plan(seen(topic("old")))
-    assert [step.action for step in plan.steps] == ["topic.delete"]
-    assert "archive/old.yaml" in plan.warnings[0]
+    assert not ApplyState(load_state(["."], deletes=True)).plan(seen(topic("old"))).steps
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "tool"),
+    [
+        ("main.tf", 'resource "kafka_topic" "a" {\n  name = "a"\n}\n', "Terraform"),
+        ("a.yaml", "{apiVersion: kafka.jikkou.io/v1beta2, kind: KafkaTopic, metadata: {name: a}}", "jikkou"),
+        ("a.yaml", "settings: {}\ntopics: {a: {partitions: 1}}", "kafka-gitops"),
+    ],
+)
+@pytest.mark.parametrize("is_folder", [False, True])
+def test_the_file_of_an_unread_tool_is_answered_with_an_export(tmp_path, name, text, tool, is_folder):
+    (tmp_path / name).write_text(text)
+    with pytest.raises(UsageError) as refused:
+        load_state([str(tmp_path if is_folder else tmp_path / name)])
+    said = refused.value.with_hint()
+    assert (tool in said, "logctl state export --owner" in said) == (True, True)

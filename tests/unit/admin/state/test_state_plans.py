@@ -19,12 +19,10 @@ from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import Subject
-from logctl.admin.state.commits import Commits
 from logctl.admin.state.export import topic_document
 from logctl.admin.state.files import declared_in
 from logctl.admin.state.plan import ApplyState
 from logctl.admin.state.removals import Removals
-from logctl.admin.state.three_way import LastApplied
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.users import users
 from logctl.client.admin.configs import Config
@@ -145,13 +143,6 @@ def test_what_cannot_be_done_is_refused_whole_with_what_to_do() -> None:
         state(text).plan(seen(*LIVE))
     assert "s.yaml:3: topic a-1 has 3 partitions, and the file declares 1" in refused.value.message
     assert "s.yaml:4: topic a-2 has replication factor 1, not 3" in refused.value.message
-
-
-def test_a_refusal_from_an_outdated_checkout_advises_a_pull() -> None:
-    fewer = state("owner: a\ntopics: [{name: a-1, partitions: 1}]")
-    with pytest.raises(OperationFailed) as refused:
-        fewer._replace(last_applied=LastApplied(commits=Commits(missing="1a2b"))).plan(seen(*LIVE))
-    assert "git pull" in refused.value.hint
 
 
 def test_the_drift_check_fails_for_a_topic_whose_restore_is_unfinished() -> None:
@@ -283,7 +274,7 @@ def test_a_password_that_cannot_be_read_is_found_before_the_first_step() -> None
 
 def test_a_plan_warns_of_a_password_that_the_apply_could_not_read(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("A", raising=False)
-    planning = state(ACCESS)._replace(has_password=users.refuse_unreadable, needs_passwords=False)
+    planning = state(ACCESS)._replace(has_password=users.refuse_unreadable, is_preview=True)
     assert sum("variable A is not set" in warning for warning in planning.plan(seen()).warnings) == 1
     monkeypatch.setenv("A", "secret")
     assert not any("variable A" in warning for warning in planning.plan(seen()).warnings)

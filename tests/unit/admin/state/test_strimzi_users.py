@@ -129,20 +129,15 @@ def test_delete_leaves_paused_users_and_those_in_subfolders():
         deleting(SCOPE)
 
 
+@pytest.mark.parametrize(("name", "is_deleted"), [("app", False), ("other", True)])
 @pytest.mark.parametrize("kind", ["acls", "quotas", "users"])
-@pytest.mark.parametrize(("name", "warned"), [("app", [["app"]]), ("other", []), ("INVALID", [[]])])
-def test_delete_without_the_option_names_the_users_that_lose_access(kind, name, warned):
-    scope = f"owner: strimzi\nscope: {{{kind}: ['*']}}"
-    plan = ApplyState(load(BARE.replace("app", name), scope, strimzi_users=False)).plan(CLUSTER)
-    rows = plan.consequences
-    assert [row.fields["users"] for row in rows if row.kind == "skipped-users-lose-access"] == warned
+def test_delete_without_the_option_spares_the_users_of_the_unread_documents(kind, name, is_deleted):
+    scope = f"owner: strimzi\nscope: {{{kind}: ['*']}}\n{kind}: []"
+    assert (
+        bool(ApplyState(load(BARE.replace("app", name), scope, strimzi_users=False)).plan(CLUSTER).steps) is is_deleted
+    )
 
 
 def test_the_quota_scope_of_tls_users():
     declared = load("""{owner: strimzi, scope: {quotas: ['user="CN=shop-*"']}}""")
     assert declared.claimants("quotas", str(Subject((("user", "CN=shop-a"),))))
-
-
-def test_a_list_of_jikkou_is_not_applied():
-    jikkou = "{apiVersion: kafka.jikkou.io/v1beta2, kind: KafkaTopicList, items: [{metadata: {name: a}}]}\n"
-    assert "is not applied" in load(jikkou, SCOPE).warnings[0]

@@ -5,12 +5,12 @@ from types import SimpleNamespace
 
 import pytest
 from support.fakes.fixed_results import Raised, fix_results, offline_session
+from support.fakes.state_site import ownership_of
 
 from logctl.admin.journal.applied import Applied
 from logctl.admin.state import imports, plan_rights
 from logctl.admin.state.files import load_state
 from logctl.admin.state.kind_plan import empty_kind_plan, removed_names
-from logctl.admin.state.owners import Ownership
 from logctl.admin.state.three_way import LastApplied
 from logctl.common.errors import AccessDenied, OperationFailed, Unreachable
 
@@ -69,16 +69,16 @@ def test_a_connector_that_is_kept_as_drift_is_not_deleted(monkeypatch, declare, 
     apply, declared = APPLY._replace(on_drift="keep", reverts=reverts), declare(**SCOPE, connectors=[])
     operations = apply._services(session := offline_session(), declared)
     last = LastApplied({"topic/t": Applied("topic/t", owner="shop")})
-    keeping = apply._keeping_drift(session, declared, operations, last, Ownership(declared, {}))
+    keeping = apply._keeping_drift(session, declared, operations, last, ownership_of(declared, {}))
     assert [name for _, name, _ in keeping.report.removed] == removed
 
 
-def test_a_drift_check_fails_until_a_resource_of_the_files_was_applied(declare):
+def test_a_drift_check_fails_until_an_owner_of_the_files_was_applied(declare):
     declared = declare(topics=[{"name": "t"}])
     entries = {"topic/t": Applied("topic/t", {"exists": "true"}, declared=["exists"], owner="shop")}
-    imports._require_earlier_apply(Ownership(declared, entries), LastApplied(entries))
+    imports._require_earlier_apply(ownership_of(declared, entries))
     with pytest.raises(OperationFailed):
-        imports._require_earlier_apply(Ownership(declared, {}), LastApplied())
+        imports._require_earlier_apply(ownership_of(declared, {}))
 
 
 @pytest.mark.parametrize(
