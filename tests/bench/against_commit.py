@@ -149,7 +149,7 @@ def state_file(directory: Path, edits: int) -> Path:
     ]
     acls = [{"preset": "producer", "principal": f"User:u{number}", "topic": f"t{number}"} for number in range(30)]
     quotas = [{"client_id": f"c{number}", "limits": {"producer_byte_rate": "1MiB"}} for number in range(10)]
-    path = directory / f"state-{edits}.yaml"
+    path = directory / "state.yaml"
     path.write_text(json.dumps({"owner": "shop", "topics": topics, "acls": acls, "quotas": quotas}))
     return path
 

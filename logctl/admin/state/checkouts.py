@@ -12,7 +12,7 @@ import re
 import subprocess
 from collections.abc import Collection
 from contextlib import suppress
-from functools import cached_property
+from functools import cache
 from pathlib import Path
 from typing import Final
 
@@ -50,8 +50,9 @@ class Checkout:
 
     def __init__(self, root: Path) -> None:
         self.root = root
+        self._git, self.compare = cache(self._run), cache(self._compare)  # many owners can share a folder
 
-    def _git(self, *words: str) -> str | None:
+    def _run(self, *words: str) -> str | None:
         """Return git's output, or None for the answer "no"."""
         command = ["git", f"--git-dir={self.root / '.git'}", *words]
         offline = os.environ | {"GIT_ALLOW_PROTOCOL": ""}  # a partial clone would fetch a commit that it lacks
@@ -66,7 +67,7 @@ class Checkout:
             raise OperationFailed(f"git has failed: {' '.join(os.fsdecode(done.stderr).split()) or done.returncode}")
         return None if done.returncode else os.fsdecode(done.stdout)
 
-    @cached_property
+    @property
     def head(self) -> tuple[str, int]:
         """The id and the time of the commit; ('', 0) before the first commit."""
         commit = (self._git("rev-parse", "-q", "--verify", "HEAD") or "").strip()
@@ -96,9 +97,11 @@ class Checkout:
                 return True
         return head_s <= time_s
 
-    def compare(self, files: Collection[str], folders: Collection[str]) -> tuple[bool, bool]:
+    def _compare(self, files: Collection[str], folders: Collection[str]) -> tuple[bool, bool]:
         """Return whether the files were rendered, and whether the checkout was edited. `files` are all that were read,
         also those of the `folders`. If the commit has none of them, each file of the commit may be their template."""
+        if not self.head[0]:
+            return False, True
         found = self._files("--", *sorted({*files, *(f"{folder}/" for folder in folders)}))
         committed = {name: found[name] for name in found if name in files or name.lower().endswith(_STATE_SUFFIXES)}
         if is_rendered := not committed:  # a sparse checkout lacks files

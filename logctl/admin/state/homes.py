@@ -129,8 +129,9 @@ class GivenFiles:
         if branch in branches:
             return Standing(new._replace(branch=branch), is_whole)
         message = f"owner {owner} is applied from {branch}, but these files are from {new.branch}"
-        objection = _first(warning(UNMERGED, message, f"merge them, and apply that branch; {choice}", owner=owner))
-        return Standing(new._replace(branch=branch), is_whole, objection, new if DEFAULT_BRANCH in branches else None)
+        idle_home = new if DEFAULT_BRANCH in branches else None
+        objection = warning(UNMERGED, message, choice if idle_home else f"merge them first; {choice}", owner=owner)
+        return Standing(new._replace(branch=branch), is_whole, _first(objection), idle_home)
 
     def _with_commit(self, home: Home, files: Collection[str], earlier: Sequence[Home]) -> tuple[Home, set[str], str]:
         """Return the home with its branch and commit, all branches that have the files, and an applied commit that the
@@ -143,17 +144,12 @@ class GivenFiles:
         checkout = self._checkout(roots.pop())
         commit, time_s = checkout.head
         newer = next((one.commit for one in earlier if one.commit and checkout.lacks(one.commit, one.time_s)), "")
-        names = {name for path in paths for name in path.files.values()}
-        is_rendered, is_edited = (
-            checkout.compare(names, {one.name for one in paths} - names) if commit else (False, True)
-        )
+        names = frozenset(name for path in paths for name in path.files.values())
+        is_rendered, is_edited = checkout.compare(names, frozenset(path.name for path in paths) - names)
         found = (not is_edited and checkout.branches(commit)) or {f"{_WORKING_COPY} on {socket.gethostname()}"}
         suffix = ", through untracked files" if is_rendered else ""
-        branch, branches = (
-            (DEFAULT_BRANCH if DEFAULT_BRANCH in found else min(found)) + suffix,
-            {one + suffix for one in found},
-        )
-        return home._replace(branch=branch, commit=commit, time_s=time_s), branches, newer
+        branch = (DEFAULT_BRANCH if DEFAULT_BRANCH in found else min(found)) + suffix
+        return home._replace(branch=branch, commit=commit, time_s=time_s), {one + suffix for one in found}, newer
 
 
 def _first(objection: Consequence) -> Consequence:

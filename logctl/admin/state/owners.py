@@ -59,6 +59,8 @@ class Ownership:
         for one in declared.owners:
             self._files.setdefault(options.owner(one.name), set()).update(one.files)
         self._former = {word for word in options.taken_over if word in self._records} - self._files.keys()
+        has_strimzi = STRIMZI in self._former or any(one.name == STRIMZI for one in declared.owners)
+        self._of_unread_users = options.owner(STRIMZI) if has_strimzi and not declared.reads_users else None
         self._standings = {owner: self._standing(owner) for owner in self._files}
         self._whole = self._former | {owner for owner, standing in self._standings.items() if standing.is_whole}
         self._left_behind = {
@@ -71,7 +73,7 @@ class Ownership:
         self.is_outdated = any(one.objection and one.objection.kind == OUTDATED for one in self._standings.values())
 
     def _lacking(self, owner: str) -> set[str]:
-        return self._records.get(owner, set()) - self._items.keys()
+        return {name for name in self._records.get(owner, ()) if name not in self._items}
 
     def _home(self, owner: str) -> Home | None:
         here = self._given.home(self._files.get(owner, ()))
@@ -90,16 +92,12 @@ class Ownership:
 
     def _other_owners(self, name: str) -> list[str]:
         """Return the recorded owners of a resource whose declarations this command does not give."""
-        entry, declaring = (
-            self._entries.get(name),
-            {self._options.owner(one.owner) for one in self._items.get(name, ())},
-        )
-        if entry is None or (declaring and not (entry.declared and name not in self._options.taken_over)):
+        entry = self._entries.get(name)
+        declaring = {self._options.owner(item.owner) for item in self._items.get(name, ())}
+        if entry is None or (declaring and (not entry.declared or name in self._options.taken_over)):
             return []
-        is_unread = not (name.startswith("topic/") or self._declared.reads_users)
-        is_unread &= any(owner.name == STRIMZI for owner in self._declared.owners) or STRIMZI in self._former
-        unread = {self._options.owner(STRIMZI)} if is_unread else set()
-        return [owner for owner in entry.owners if owner not in declaring and owner not in self._whole - unread]
+        unread = None if name.startswith("topic/") else self._of_unread_users
+        return [one for one in entry.owners if one not in declaring and (one not in self._whole or one == unread)]
 
     def removals(self, asked: Removals) -> Removals:
         """Return the options of the command with what the record says."""
@@ -124,11 +122,9 @@ class Ownership:
                 objection = partial_prune(owner, home, {prose(name) for name in self._lacking(owner)})
             harmless = ("topic.create",) if objection and objection.kind == UNVERIFIED else ()
             if objection and not misses_aim and all(step.action in harmless for step in plan.steps):
-                home, objection = (
-                    None if self._lacking(owner) else idle_home,
-                    objection._replace(severity=Severity.NOTE),
-                )
-            found += [objection] if objection and not (home and objection.severity is Severity.NOTE) else []
+                home = None if self._lacking(owner) else idle_home
+                objection = None if home else objection._replace(severity=Severity.NOTE)
+            found += filter(None, [objection])
             homes[owner] = home
         recorded = {owner: home for owner, home in homes.items() if home}
         return found, recorded if len(recorded) == len(homes) else None
@@ -187,9 +183,8 @@ class Ownership:
             if name in self._left_behind:
                 dropped = sorted({*entry.declared, *entry.dropped} - {EXISTENCE})
                 entry = entry._replace(declared=[], dropped=dropped, description="")
-            entries.append(
-                entry.with_owners(self._other_owners(name) or [entry.owner if entry.owner in homes else heir])
-            )
+            keeper = entry.owner if entry.owner in homes else heir
+            entries.append(entry.with_owners(self._other_owners(name) or [keeper]))
         changed = [
             entry._replace(at="")
             for entry in entries
