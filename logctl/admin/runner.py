@@ -348,6 +348,10 @@ def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAM
 
         restarted = restart_warnings(record, run.plan, session.cluster, session.deadline)
         run.plan = run.plan.with_consequences(restarted)
+    if run.plan.steps and record.is_of_state_files:
+        from logctl.admin.effects.managed_values import superseded_apply
+
+        run.plan = run.plan.with_consequences(superseded_apply(run.plan, record.at, session))
     return run
 
 

@@ -16,6 +16,7 @@ from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.owners import read_owners
 from logctl.admin.listings.wording import join_names
 from logctl.admin.team.field_values import changed_values, is_same
+from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, UsageError
 
 _RECENT_BYTES: Final = 512 << 10
@@ -34,6 +35,18 @@ def managed_value_consequences(plan: Plan, session: Session) -> Iterator[Consequ
         is_clean_up = any(step.action == "compaction.restore" for step in plan.steps)
         if not (plan.undoes or plan.stored_in == "journal" or is_part_of_larger_task or is_clean_up):
             yield from _repeated(values, session)
+
+
+def superseded_apply(plan: Plan, planned_at: str, session: Session) -> Iterator[Consequence]:
+    """Yield the refusal to resume an apply of state files, if a later apply has declared other values."""
+    owners, changed = read_owners(session), []
+    for resource, new in _new_values(plan).items():
+        if (entry := owners.of(resource)) and entry.at > planned_at:
+            named = (field for field in new if field in entry.declared)
+            changed += [str(resource)] * any(not is_same(one, new[one], entry.values.get(one), {}) for one in named)
+    if changed:
+        message = f"a later apply of state files has declared {join_names(changed)} otherwise than this plan"
+        yield warning("old-files-applied", message, f"give this plan up with {Command('audit close')}")
 
 
 def _new_values(plan: Plan) -> _NewValues:

@@ -59,6 +59,10 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     files = plan.state_files or StateFiles()
     if (drift := files.drift) is None:
         plan, drift = _saved_plan_compared(plan, files, session)
+    for edit in files.edits:
+        if edit.declared is None and edit.field in _RETENTION and edit.resource.name in plan.topics_losing_records:
+            message = f"the files no longer declare {edit.field} of {edit.resource}, and the default deletes records"
+            plan = plan.with_consequences([warning("retention-dropped", message, "declare the value that you want")])
     if not drift:
         return plan
     harms = {entry: _harm(entry, plan.topics_losing_records) for entry in drift if not entry.is_kept}

@@ -130,14 +130,14 @@ class Ownership:
         return found, recorded if len(recorded) == len(homes) else None
 
     def _second_owners(self, plan: Plan) -> Iterator[Consequence]:
-        """Yield the refusal of each declaration of another owner's resource. Earlier releases recorded several owners,
+        """Yield the refusal of each declaration of another owner's resource. Earlier releases recorded further owners,
         who may go on while they change nothing."""
         changed = {applied_name(change.resource) for change in plan.changes}
         for name, [item, *_] in () if self._options.is_hotfix else self._items.items():
             if item.kind == "acls" or getattr(item.wanted, "is_skipped", False):
                 continue
-            others = [prose(owner) for owner in self._other_owners(name)]
-            if others and (name in changed or self._options.owner(item.owner) not in self._entries[name].owners):
+            others, owner = [prose(owner) for owner in self._other_owners(name)], self._options.owner(item.owner)
+            if others and owner not in self._entries[name].owners[: 1 if name in changed else None]:
                 yield warning(
                     "declared-twice",
                     f"{item.where}: {item} belongs to owner {join_names(others)}",
@@ -148,10 +148,16 @@ class Ownership:
                 )
 
     def _remarks(self) -> Iterator[Consequence]:
-        """Yield the warnings about what stays because of other owners, and about --take-over without effect."""
+        """Yield the warnings about what stays because of other owners, and about the limits of the options."""
         for word in sorted({*self._options.taken_over} - {*self._files, *self._former, *self._items}):
             message = f"--take-over {word} names neither a recorded owner nor a declared resource, such as topic/orders"
             yield warning("declaration-doubtful", message)
+        if self._options.is_hotfix and (
+            new := [str(item) for name, [item, *_] in self._items.items() if name not in self._entries]
+        ):
+            yield warning(
+                "hotfix-untracked", f"only a `scope` shows {join_names(new)} as drift", "merge the files soon"
+            )
         for name in sorted({name for owner in self._whole for name in self._lacking(owner)} - {*self._left_behind}):
             if others := {*self._other_owners(name)} - self._whole:
                 message = f"{prose(name.replace('/', ' ', 1))} is no longer declared here, and stays"

@@ -9,6 +9,7 @@ from contextlib import closing
 import pytest
 from confluent_kafka import Consumer
 from support.clients.backups import commit, read_topic, run_killed
+from support.shared.record_copies import Stored, write
 
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.client.deadline import now_ms
@@ -96,7 +97,7 @@ def test_a_successor_that_another_tool_created_is_restored(site, tmp_path, monke
 
 def test_the_advised_replacement_names_the_cluster(site):
     site.run(f"topic delete {site.topic} -y")
-    site.produce("x")
+    write(site.bootstrap, site.topic, [Stored(0, None, b"x")])
     restore, flags = f"backup restore --topic {site.topic}", f"-C site -b {site.bootstrap}"
     for line, code in ((restore, 5), ("audit undo last", 9)):
         assert flags in advised(site.run(f"{line} {flags} -y", code))

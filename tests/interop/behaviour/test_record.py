@@ -154,10 +154,8 @@ def test_every_codec_is_written_for_others_and_read_of_others(
 def test_what_is_written_is_read_by_others(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("ours")
     logctl("topic", "create", name, "--partitions", "2")
-    at = ["-p", "1", "--timestamp", "2023-11-14T22:13:20Z"]
-    logctl(
-        "record", "produce", name, *at, "--allow", "copies-expire", "-K", ":", "-H", "h=1", "-z", "zstd", stdin="k:v\n"
-    )
+    at = ["-p", "1", "--timestamp", "2023-11-14T22:13:20Z", "--allow", "copies-expire"]
+    logctl("record", "produce", name, *at, "-K", ":", "-H", "h=1", "-z", "zstd", stdin="k:v\n")
     logctl("record", "produce", name, *at, "--tombstones", "--no-idempotent", stdin="gone\n")
     logctl("record", "produce", name, *at, "--acks", "1", "-k", "fixed", stdin="w\n")
     apache = ["--property", "parse.key=true", "--property", "parse.headers=true", "--property", "null.marker=NULL"]

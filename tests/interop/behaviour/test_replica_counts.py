@@ -96,5 +96,5 @@ topics:
     assert [step["action"] for step in plan["steps"][-2:]] == ["topic.add_partitions", "config.change"]
     assert "replication factor 1 and min.insync.replicas=2" not in json.dumps(plan)
     for factor in (3, 1):
-        logctl("state", "apply", *given, f"factor={factor}", "-y")
+        logctl("state", "apply", *given, f"factor={factor}", "--take-over", "shop", "-y")
         settles(lambda: replicas(reference, name), [factor, factor])

@@ -67,9 +67,9 @@ def test_topics_become_what_is_declared_and_nothing_else_is_touched(
     assert "PartitionCount: 3" in told
     assert "segment.ms=70000" in told
     assert "retention.ms=86400000" in told, "what is not declared stays"
-    logctl("state", "apply", path, "--delete", code=5)
+    logctl("state", "apply", path, "--delete", "-y", code=5)
     assert undeclared in reference.admin.list_topics()
-    logctl("state", "apply", path, "--delete", "-y")
+    logctl("state", "apply", path, "--delete", "--on-drift", "revert", "-y")
     wait_until(lambda: undeclared not in reference.admin.list_topics(), "the topic to be gone for others")
     assert stranger in reference.admin.list_topics()
     assert "retention.ms" not in logctl("config", "list", "--topic", f"{team}.in").out
@@ -165,8 +165,8 @@ def test_access_becomes_what_is_declared(
     drifted = logctl("state", "plan", str(path), "--exit-code")
     assert f"ACL allow User:{team}-app write on topic x" in drifted.err
     assert f"quota user={team}-old" in drifted.err
-    path.write_text(path.read_text().split("acls: [{")[0])
-    logctl("state", "apply", str(path), "--delete", "-y")
+    path.write_text(path.read_text().split("acls: [{")[0] + "acls: []\nquotas: []\nusers: []\n")
+    logctl("state", "apply", str(path), "--delete", "--on-drift", "revert", "-y")
     for noun in ("acl", "quota", "user"):
         assert team not in logctl(noun, "list", "-o", "name").out
 

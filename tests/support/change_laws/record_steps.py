@@ -13,7 +13,7 @@ from support.shared.record_copies import read
 _DAY_MS = 86_400_000
 _NEVER_CLEANED = "--config min.cleanable.dirty.ratio=1 --config segment.ms=3650d"
 _MASK = "-X logctl.mask=value:$.pin"
-"""It also hides a binary value, in which the field cannot be found."""
+"""It also hides each value that is not JSON."""
 STEPS = "json", "csv", "copy", "filtered copy", "redrive"
 
 
@@ -74,7 +74,7 @@ def check_record_steps(operator, source, seed):
         is_harmful = (
             (is_old and policy == "retention.ms=7d")
             or (policy == "cleanup.policy=compact" and any(key is None for key, *_ in committed))
-            or bool(mask and any(value and value.startswith((b'{"pin', b"\xfe")) for _, value, *_ in committed))
+            or bool(mask and any(value not in (None, b"", b"null") for _, value, *_ in committed))
         )
         line, stdin = f"record copy {source} {target} {mask} -y", b""
         if step in ("json", "csv"):

@@ -6,6 +6,7 @@ from unit.admin.changes.test_plans import topic
 from unit.admin.state.test_state_plans import seen
 
 from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.guard import unallowed
 from logctl.admin.journal.applied import applied_from
 from logctl.admin.state.drift_guard import STATE_FILES_KIND
 from logctl.admin.state.files import load_state
@@ -31,7 +32,7 @@ def planned(paths, snapshot, entries, *, deletes=False, prunes=False, parameters
 def refusals(plan):
     """Return the kinds for which the plan's apply is refused."""
     plan = STATE_FILES_KIND.check_assessed(plan, None)
-    return {entry.kind for entry in plan.consequences if entry.refuses}
+    return {entry.kind for entry in unallowed(plan, ())}
 
 
 def rule(name):
