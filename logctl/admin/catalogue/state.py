@@ -39,7 +39,7 @@ def apply(
     ] = False,
     take_over: Annotated[
         tuple[str, ...],
-        Argument("Make these the only files of this owner, or move a resource such as topic/orders to them.", "NAME"),
+        Argument("Make these the only files of this owner, or move resources such as 'topic/shop.*' to them.", "NAME"),
     ] = (),
     hotfix: Annotated[
         bool, Argument("Apply files from anywhere, but remove and record nothing, so that the changes are drift.")

@@ -83,6 +83,10 @@ class Home(NamedTuple):
     def text(self) -> str:
         return prose(f"{', '.join(sorted(self.sources))} of {self.place}")
 
+    @property
+    def has_unknown_files(self) -> bool:
+        return self.sources >= _EARLIER
+
     def entry(self, owner: str) -> Applied:
         values = self._asdict() | {"sources": "\n".join(sorted(self.sources)), "time_s": str(self.time_s)}
         return Applied(f"{HOME}{owner}", values, unconfirmed={}, declared=[], dropped=[])

@@ -169,7 +169,6 @@ class Declared(NamedTuple):
 
     items: tuple[Item, ...]
     owners: tuple[Owner, ...]
-    files: tuple[str, ...] = ()
     sections: frozenset[tuple[str, str]] = frozenset()
     warnings: tuple[str, ...] = ()
     in_subfolders: Mapping[tuple[str, str], Item] = {}
@@ -252,7 +251,7 @@ def load_state(
         _refuse_valueless_sections(documents, "--delete" if deletes else "--prune")
     if prunes:
         _refuse_empty_files(files, documents)
-    declared = declared_in(documents, files, attempt, strimzi_users=strimzi_users)
+    declared = declared_in(documents, attempt, strimzi_users=strimzi_users)
     declared = declared._replace(removals=Removals(deletes, prunes))
     if unread := _in_subfolders(paths, files, parameters or {}, deletes or prunes):
         warning = f"subfolders are not read: {join_names(list(unread))}; to apply these files, name their folders too"
@@ -343,13 +342,7 @@ def _refuse_valueless_sections(documents: Iterable[Value], option: str) -> None:
                 )
 
 
-def declared_in(
-    documents: Iterable[Value],
-    files: Sequence[str] = (),
-    attempt: Attempt = nullcontext,
-    *,
-    strimzi_users: bool = False,
-) -> Declared:
+def declared_in(documents: Iterable[Value], attempt: Attempt = nullcontext, *, strimzi_users: bool = False) -> Declared:
     """Return what the documents declare together. Raises UsageError."""
     documents = list(documents)
     refuse_large_expansion(documents)
@@ -387,7 +380,7 @@ def declared_in(
                 items += _items(kind, fields[kind], owner, attempt) if kind in fields else ()
         sections.update((owner, kind) for kind in KINDS if kind in fields)
     owners = tuple(Owner(name, tuple(theirs), frozenset(files_by_owner[name])) for name, theirs in scopes.items())
-    declared = Declared(tuple(_without_overlaps(items)), owners, tuple(files), frozenset(sections), foreign.warnings)
+    declared = Declared(tuple(_without_overlaps(items)), owners, frozenset(sections), foreign.warnings)
     indexes = {kind: ScopeIndex({owner.name: owner.patterns(kind) for owner in owners}) for kind in KINDS}
     declared = declared._replace(indexes=indexes, unmanaged=tuple(unmanaged), reads_users=strimzi_users)
     _refuse_conflicts(declared, attempt)

@@ -97,7 +97,7 @@ class GivenFiles:
         self, owner: str, files: Collection[str], recorded: Sequence[Home], old: Home | None, *, is_new_part: bool
     ) -> Standing:
         """Return the standing of an owner's files. `recorded`: the homes whose commits the files must have. `old`: the
-        home that stays in force. `is_new_part`: the files declare nothing of the owner's record."""
+        home that stays in force. `is_new_part`: the files may join that home."""
         new, _ = self.home(files)
         same = [home for home in recorded if self._is_same_place(home, new.place)]
         choice = f"--hotfix applies them without pruning, as drift; --take-over {quote(owner)} makes them the owner's "

@@ -26,11 +26,12 @@ from logctl.admin.state.files import Declared, Item, resource_of
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL
 from logctl.admin.state.homes import OUTDATED, UNVERIFIED, GivenFiles, Standing, partial_prune
 from logctl.admin.state.removals import Removals
+from logctl.common.patterns import matches
 from logctl.common.system.shell_words import quote
 
 
 class OwnerOptions(NamedTuple):
-    """`taken_over`: owners and resources. `of_other_tools`: the owner of the files of Strimzi and topicctl."""
+    """`taken_over`: owners, and patterns of resources. `of_other_tools`: the owner of other tools' files."""
 
     taken_over: Sequence[str] = ()
     is_hotfix: bool = False
@@ -59,6 +60,7 @@ class Ownership:
         for one in declared.owners:
             self._files.setdefault(options.owner(one.name), set()).update(one.files)
         self._former = {word for word in options.taken_over if word in self._records} - self._files.keys()
+        self._taken = {word: self._declared_names(word) for word in options.taken_over if "/" in word}
         has_strimzi = STRIMZI in self._former or any(one.name == STRIMZI for one in declared.owners)
         self._of_unread_users = options.owner(STRIMZI) if has_strimzi and not declared.reads_users else None
         self._standings = {owner: self._standing(owner) for owner in self._files}
@@ -72,6 +74,9 @@ class Ownership:
         self.was_applied = any(owner in self._records or self._home(owner) for owner in (*self._files, *self._former))
         self.is_outdated = any(one.objection and one.objection.kind == OUTDATED for one in self._standings.values())
 
+    def _declared_names(self, pattern: str) -> set[str]:
+        return {pattern} & self._items.keys() or {name for name in self._items if matches(name, [pattern])}
+
     def _lacking(self, owner: str) -> set[str]:
         return {name for name in self._records.get(owner, ()) if name not in self._items}
 
@@ -84,6 +89,7 @@ class Ownership:
         keeps_home = owner in self._records and owner not in self._options.taken_over
         is_new_part = self._items.keys().isdisjoint(self._records.get(owner, ()))
         old = self._home(owner) if keeps_home else None
+        is_new_part |= bool(old and old.has_unknown_files)
         standing = self._given.standing(owner, self._files[owner], recorded, old, is_new_part=is_new_part)
         if self._options.is_hotfix:
             is_outdated = standing.objection and standing.objection.kind == OUTDATED
@@ -94,7 +100,7 @@ class Ownership:
         """Return the recorded owners of a resource whose declarations this command does not give."""
         entry = self._entries.get(name)
         declaring = {self._options.owner(item.owner) for item in self._items.get(name, ())}
-        if entry is None or (declaring and (not entry.declared or name in self._options.taken_over)):
+        if entry is None or (declaring and (not entry.declared or any(name in one for one in self._taken.values()))):
             return []
         unread = None if name.startswith("topic/") else self._of_unread_users
         return [one for one in entry.owners if one not in declaring and (one not in self._whole or one == unread)]
@@ -149,7 +155,9 @@ class Ownership:
 
     def _remarks(self) -> Iterator[Consequence]:
         """Yield the warnings about what stays because of other owners, and about the limits of the options."""
-        for word in sorted({*self._options.taken_over} - {*self._files, *self._former, *self._items}):
+        for word in sorted(
+            {*self._options.taken_over} - {*self._files, *self._former, *filter(self._taken.get, self._taken)}
+        ):
             message = f"--take-over {word} names neither a recorded owner nor a declared resource, such as topic/orders"
             yield warning("declaration-doubtful", message)
         if self._options.is_hotfix and (

@@ -38,7 +38,7 @@ class StateCommands(StateExport):
             files: YAML or JSON files that declare the desired cluster state, or folders of such files; '-' reads stdin.
             delete: Also delete resources that match a state file's `scope` patterns but are in no state file.
             prune: Also remove the resources and settings that the files' owners once declared, and no longer do.
-            take_over: Make these the only files of this owner, or move a resource such as topic/orders to them.
+            take_over: Make these the only files of this owner, or move resources such as 'topic/shop.*' to them.
             hotfix: Apply files from anywhere, but remove and record nothing, so that the changes are drift.
             owner: Owner of the files of Strimzi and topicctl. Default: the tool's name.
             parameters: Set a parameter of the state files.

@@ -194,3 +194,15 @@ def test_a_record_without_a_home_prunes_after_one_take_over_and_keeps_its_hotfix
     path = write(tmp_path / "a.yaml", "shop", {"a": SHORT})
     assert [apply(path, prunes=False), apply(path), apply(path, take_over=["shop"])] == [set(), {"other-home"}, set()]
     assert site.topics == {"a": LONG, "c": {}}
+
+
+def test_jobs_that_shared_an_owner_without_a_home_go_on_and_separate_with_one_command_each(site, apply, tmp_path):
+    site.topics = {"a": {}, "b": {}}
+    for name in ("topic/a", "topic/b"):
+        stored = {"name": name, "values": {"exists": "true"}, "declared": ["exists"], "owner": "shop"}
+        site.entries[name] = applied_from(stored)
+    first, second = (write(tmp_path / f"{name}.yaml", "shop", {name: LONG}) for name in "ab")
+    assert [apply(first, prunes=False), apply(second, prunes=False), apply(second)] == [set(), set(), {"other-home"}]
+    assert not apply(write(second, "mail", {"b": LONG}), take_over=["*/*"])
+    assert not apply(first, take_over=["shop"])
+    assert (site.topics, site.entries["topic/b"].owner) == ({"a": LONG, "b": LONG}, "mail")

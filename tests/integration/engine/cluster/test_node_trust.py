@@ -67,7 +67,7 @@ def test_the_inter_broker_listener_serves_clients(tmp_path):
         "inter.broker.listener.name": "PLAINTEXT",
     }
     with running_node(tmp_path, settings, port) as node:
-        logctl("record", "produce", "t", "-b", node.address, stdin=b"x\n")
+        logctl("record", "produce", "t", "--create", "-b", node.address, stdin=b"x\n")
         assert logctl("record", "consume", "t", "-b", f"127.0.0.1:{other}") == "x\n"
 
 
@@ -92,7 +92,7 @@ def test_controllers_and_brokers_in_separate_processes(tmp_path):
             logctl("topic", "create", f"t{node_id}", *shape, *target)
             logctl("record", "produce", f"t{node_id}", *target, stdin=b"x\n")
             nodes[node_id].start()
-        logctl("record", "produce", "automatic", *target, stdin=b"x\n")
+        write(nodes[1].address, "automatic", [Stored(0, None, b"x")])
         assert logctl("record", "consume", "automatic", "--group", "g", *target) == "x\n"
         topics = ask(ports[1], MetadataRequest(topics=None), 12).topics
         assert {len(topic.partitions[0].replica_nodes) for topic in topics} == {2}
