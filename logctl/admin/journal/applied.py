@@ -99,12 +99,12 @@ def home_of(
     here: Home,
     addresses: Sequence[str],
     *,
-    is_whole: bool,
+    lacking: Collection[str],
 ) -> Home | None:
     """Return an owner's recorded home. `names`: the owner's resources.
 
     Releases before 0.9.0 recorded no home. There it is `here`, unless the resources came from another repository than
-    those at the `addresses`. It has further files, unless those here declare all the resources (`is_whole`)."""
+    those at the `addresses`. It has further files if a resource that those here are `lacking` was last declared."""
     if entry := entries.get(f"{HOME}{owner}"):
         place, sources, branch = (entry.values.get(field) or "" for field in ("place", "sources", "branch"))
         return Home(place, frozenset(sources.splitlines()), prose(branch), *_commit(entry, "commit", "time_s"))
@@ -121,7 +121,8 @@ def home_of(
     commit, time_s = max((_commit(record, "id", "time") for record in records), key=itemgetter(1), default=("", 0))
     if not {tree for tree, _, _ in folders} <= trees:
         return Home("another repository", _EARLIER)
-    return Home(here.place, here.sources if is_whole and here.sources else here.sources | _EARLIER, "", commit, time_s)
+    is_whole = here.sources and not any(entries[name].declared for name in lacking)
+    return Home(here.place, here.sources if is_whole else here.sources | _EARLIER, "", commit, time_s)
 
 
 def _digest(value: object) -> str:

@@ -82,7 +82,7 @@ class Ownership:
 
     def _home(self, owner: str) -> Home | None:
         here = self._given.home(self._files.get(owner, ()))
-        return home_of(owner, self._entries, self._records.get(owner, ()), *here, is_whole=not self._lacking(owner))
+        return home_of(owner, self._entries, self._records.get(owner, ()), *here, lacking=self._lacking(owner))
 
     def _standing(self, owner: str) -> Standing:
         recorded = [home for name in (owner, *self._former) if (home := self._home(name))]

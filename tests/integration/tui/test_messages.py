@@ -79,7 +79,7 @@ def test_an_offset_without_a_record_opens_the_nearest_record_and_gives_the_reaso
         assert run_command(*command.split(), "-y", "-b", node.address).code == 0
     for offset, name, notice in [
         (5, "0:10", "offset 5 was deleted; next offset: 10"),
-        (30, "0:59", "offset 30 was compacted away or is a transaction marker; next offset: 59"),
+        (30, "0:59", "offset 30 was compacted away, aborted, or is a transaction marker"),
         (60, "0:59", "offset 60 is not written yet"),
     ]:
         with dashboard(node.address, "messages", f"gaps:0@{offset}", size=(80, 24)) as dash:

@@ -10,6 +10,7 @@ from support.fakes.controller import CLUSTER_ID
 from support.fakes.live_server import Client
 from support.ports import free_port
 from support.shared.cluster_node_trust import ask, logctl, only_voter
+from support.shared.record_copies import Stored, write
 
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.config.config_file import ConfigFileEntry
