@@ -80,7 +80,7 @@ def test_an_offset_without_a_record_opens_the_nearest_record_and_gives_the_reaso
     for offset, name, notice in [
         (5, "0:10", "offset 5 was deleted; next offset: 10"),
         (30, "0:59", "offset 30 was compacted away, aborted, or is a transaction marker"),
-        (60, "0:59", "offset 60 is not written yet"),
+        (60, "0:59", "offset 60 is not written or not committed yet"),
     ]:
         with dashboard(node.address, "messages", f"gaps:0@{offset}", size=(80, 24)) as dash:
             dash.wait_for(notice)
@@ -108,7 +108,7 @@ def test_a_search_looks_at_the_whole_topic(node):
         dash.type("$.id=17")
         screen = dash.wait_for("searched all 3,000 records in 3 partitions")
         assert "1 match " in screen
-        assert "order-17 " in screen
+        dash.wait_for("order-17 ")
         dash.press("escape")
         dash.wait_for("order-2999")
 
