@@ -52,6 +52,8 @@ class Difference(NamedTuple):
     """For an undeclared resource, the YAML that would declare the resource."""
     is_edited: bool = False
     """The file has changed too since the last apply."""
+    is_dropped: bool = False
+    """The edit removes a field that the files once declared."""
     is_chosen: bool = False
     """--revert-drift names the resource."""
     is_added: bool = False

@@ -60,7 +60,7 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     if (drift := files.drift) is None:
         plan, drift = _saved_plan_compared(plan, files, session)
     for edit in files.edits:
-        if edit.declared is None and edit.field in _RETENTION and edit.resource.name in plan.topics_losing_records:
+        if edit.is_dropped and edit.field in _RETENTION and edit.resource.name in plan.topics_losing_records:
             message = f"the files no longer declare {edit.field} of {edit.resource}, and the default deletes records"
             plan = plan.with_consequences([warning("retention-dropped", message, "declare the value that you want")])
     if not drift:

@@ -109,9 +109,9 @@ class Comparison:
             edits = {entry.field: entry for entry in self._differences(compared) if entry.field not in drift}
             if EXISTENCE in edits:  # a creation or a deletion includes the other fields
                 edits = {EXISTENCE: edits[EXISTENCE]}
-            for edit in edits.values():
-                if not self._stays(compared, edit):
-                    yield compared.shown(edit)
+            for edit in (edit for edit in edits.values() if not self._stays(compared, edit)):
+                is_dropped = self._removals.was_declared(applied_name(edit.resource), edit.field) and not edit.declared
+                yield compared.shown(edit._replace(is_dropped=is_dropped))
 
     def has_restored_topic(self) -> bool:
         """Return whether the journal or the record shows that a restore has created a declared topic."""
