@@ -115,6 +115,7 @@ class DriftStory:
         )
         before = {field: self.read(field) for field in self.files}
         words = "state", "apply", str(path), "--delete", "-y", "--on-drift", choice, "-b", self.address
+        words += "--allow", "retention-dropped"
         done = self.commands.run(*words, env=self.machine().env, kill=kill)
         print(done.err)
         assert done.code == 0 or (kill and done.code < 0), done

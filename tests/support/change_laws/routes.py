@@ -115,7 +115,7 @@ class _Routes:
         yield "playbook", self._playbook()
         if case.state:
             state = self._file("state", {"owner": self._home, **case.state})
-            yield "state file", self._dry_run(f"state apply {state} --delete")[0]
+            yield "state file", self._dry_run(f"state apply {state} --delete --on-drift revert")[0]
         if case.opposite_id:
             yield "undo", self._dry_run(f"audit undo {case.opposite_id}")[0]
             yield "colleague's undo", self._dry_run(f"audit undo {case.opposite_id}", self._colleague)[0]
