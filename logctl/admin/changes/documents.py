@@ -138,6 +138,9 @@ def documents_in(text: str, file: str) -> list[Value]:
     return [Value(node, file) for node in compose(text, file) if not node.is_null]
 
 
+DOCUMENT_SUFFIXES = (".yaml", ".yml", ".json")
+
+
 def files_of(paths: Iterable[str]) -> list[str]:
     """Return the paths, with each folder replaced by its .yaml, .yml and .json files in sorted order. Raises
     UsageError."""
@@ -146,9 +149,7 @@ def files_of(paths: Iterable[str]) -> list[str]:
         if path == "-" or not Path(path).is_dir():
             files.append(path)
             continue
-        inside = sorted(
-            str(entry) for entry in Path(path).iterdir() if entry.suffix.lower() in (".yaml", ".yml", ".json")
-        )
+        inside = sorted(str(entry) for entry in Path(path).iterdir() if entry.suffix.lower() in DOCUMENT_SUFFIXES)
         if not inside:
             raise UsageError(f"there are no .yaml, .yml or .json files in {path}")
         files.extend(inside)

@@ -11,6 +11,7 @@ from logctl.admin.changes.drift import EXISTENCE, LASTING_KINDS
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.applied import Applied, Values
 from logctl.admin.journal.history import JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.owners import read_owners
@@ -39,14 +40,21 @@ def managed_value_consequences(plan: Plan, session: Session) -> Iterator[Consequ
 
 def superseded_apply(plan: Plan, planned_at: str, session: Session) -> Iterator[Consequence]:
     """Yield the refusal to resume an apply of state files, if a later apply has declared other values."""
-    owners, changed = read_owners(session), []
-    for resource, new in _new_values(plan).items():
-        if (entry := owners.of(resource)) and entry.at > planned_at:
-            named = (field for field in new if field in entry.declared)
-            changed += [str(resource)] * any(not is_same(one, new[one], entry.values.get(one), {}) for one in named)
+    owners, values = read_owners(session), _new_values(plan)
+    changed = [
+        str(resource)
+        for resource, new in values.items()
+        if (entry := owners.of(resource)) and entry.at > planned_at and _contradicted(entry, new)
+    ]
     if changed:
         message = f"a later apply of state files has declared {join_names(changed)} otherwise than this plan"
         yield warning("old-files-applied", message, f"give this plan up with {Command('audit close')}")
+
+
+def _contradicted(entry: Applied, new: Values) -> list[str]:
+    """Return the declared fields whose new values differ from the applied values."""
+    named = (field for field in new if field in entry.declared)
+    return [field for field in named if not is_same(field, new[field], entry.values.get(field), {})]
 
 
 def _new_values(plan: Plan) -> _NewValues:
@@ -67,8 +75,7 @@ def _declared(values: _NewValues, session: Session) -> Iterator[Consequence]:
     for resource, new in values.items():
         if (entry := owners.of(resource)) is None:
             continue
-        named = (field for field in new if field in entry.declared)
-        if fields := [field for field in named if not is_same(field, new[field], entry.values.get(field), {})]:
+        if fields := _contradicted(entry, new):
             subjects.append(str(resource) if EXISTENCE in fields else f"{join_names(fields)} of {resource}")
             files.append(f"{entry.owner} ({entry.file})" if entry.file else entry.owner)
             declared.append({**resource._asdict(), "fields": fields, "owner": entry.owner, "file": entry.file})

@@ -16,6 +16,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
+from logctl.admin.changes.documents import DOCUMENT_SUFFIXES
 from logctl.common.errors import OperationFailed
 
 DEFAULT_BRANCH: Final = "the default branch"
@@ -23,7 +24,6 @@ _ORIGIN: Final = re.compile(r'^\s*\[remote "origin"\][^[]*?^\s*url\s*=\s*(.+?)\s
 _ADDRESS: Final = re.compile(
     r"(?:\w[\w+]*://)?(?:[^/]*@)?(?:(?:alt)?ssh\.)?([^/:]*)(?::\d+(?=/))?[:/]?(?:v3/|scm/)?(.*)"
 )
-_STATE_SUFFIXES: Final = (".yaml", ".yml", ".json")
 _PATIENCE_S: Final = 30.0
 
 
@@ -103,7 +103,7 @@ class Checkout:
         if not self.head[0]:
             return False, True
         found = self._files("--", *sorted({*files, *(f"{folder}/" for folder in folders)}))
-        committed = {name: found[name] for name in found if name in files or name.lower().endswith(_STATE_SUFFIXES)}
+        committed = {one: found[one] for one in found if one in files or one.lower().endswith(DOCUMENT_SUFFIXES)}
         if is_rendered := not committed:  # a sparse checkout lacks files
             committed = {name: content for name, content in self._files("-r").items() if (self.root / name).is_file()}
         is_same = all(_has_content(self.root / name, content) for name, content in committed.items() if content)

@@ -121,11 +121,8 @@ def _later_applies(plan: Plan, files: StateFiles, last: LastApplied) -> Iterator
     names = {*planned, *files.forgotten, *(HOME + owner for owner in state_file_owners(plan.title))}
     for name in sorted(names & last.entries.keys()) if files.planned_at else ():
         entry, own = last.entries[name], planned.get(name, {})
-        is_own = [own.get(field) for field in ("values", "owner", "declared")] == [
-            entry.values,
-            entry.owner,
-            [*entry.declared],
-        ]
+        recorded = [entry.values, entry.owner, [*entry.declared]]
+        is_own = recorded == [own.get(field) for field in ("values", "owner", "declared")]
         if entry.at > files.planned_at and not is_own:
             message = f"{name.replace('/', ' ', 1)} was applied at {entry.at}, after this plan was made"
             yield warning(OUTDATED, message, "make a new plan")

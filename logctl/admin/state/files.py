@@ -37,7 +37,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.documents import Value, files_of, read_documents
+from logctl.admin.changes.documents import DOCUMENT_SUFFIXES, Value, files_of, read_documents
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import declaration, plugins
@@ -278,7 +278,7 @@ def _in_subfolders(
         for file in sorted(folder.glob("*/**/*")):
             suffix = file.suffix.lower()
             is_hidden = any(part.startswith(".") for part in file.relative_to(folder).parts)
-            if suffix in (".yaml", ".yml", ".json") and not is_hidden and file.resolve() not in read:
+            if suffix in DOCUMENT_SUFFIXES and not is_hidden and file.resolve() not in read:
                 items = _items_if_valid(str(file), given, deletes)
                 if items or suffix != ".json" or file_matches(str(file), r"kind\W+KafkaUser"):
                     unread[str(file)] = items

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.documents import Value
+from logctl.admin.changes.documents import DOCUMENT_SUFFIXES, Value
 from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import Quota
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
@@ -54,7 +54,7 @@ def refuse_terraform(paths: Iterable[str]) -> None:
     """Raise UsageError for a file of Terraform, and for a folder that has such files and no state file."""
     for path in map(Path, paths):
         suffixes = {file.suffix.lower() for file in path.glob("*")} if path.is_dir() else {path.suffix.lower()}
-        if suffixes & {".tf", ".tofu", ".tfstate"} and suffixes.isdisjoint((".yaml", ".yml", ".json")):
+        if suffixes & {".tf", ".tofu", ".tfstate"} and suffixes.isdisjoint(DOCUMENT_SUFFIXES):
             raise UsageError(f"{path}: {_unread_format('Terraform')}")
 
 
