@@ -59,7 +59,7 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     files = plan.state_files or StateFiles()
     if (drift := files.drift) is None:
         plan, drift = _saved_plan_compared(plan, files, session)
-    for edit in files.edits:
+    for edit in (plan.state_files or files).edits:
         if edit.is_dropped and edit.field in _RETENTION and edit.resource.name in plan.topics_losing_records:
             message = f"the files no longer declare {edit.field} of {edit.resource}, and the default deletes records"
             plan = plan.with_consequences([warning("retention-dropped", message, "declare the value that you want")])
@@ -105,13 +105,15 @@ def _saved_plan_compared(plan: Plan, files: StateFiles, session: Session) -> tup
             present = {field: old for _, field, old, _ in fields if change.before is not None}
             declared = {field: new for _, field, _, new in fields if change.after is not None}
             resources.append(Compared(change.resource, owner, declared, present, is_complete=True))
-    comparison = Comparison(last, resources, {}, Removals(deletes=True), was_applied=owner in known)
+    earlier = {name: (*entry.declared, *entry.dropped) for name, entry in last.entries.items()}
+    comparison = Comparison(last, resources, {}, Removals(True, earlier_fields=earlier), was_applied=owner in known)
     drift = tuple(
         entry._replace(where="the plan", is_chosen=applied_name(entry.resource) in files.chosen_reverts)
         for entry in comparison.drift()
     )
     session.deadline.extend(time.monotonic() - began_s)
     reviewed = [one._replace(severity=Severity.WARNING) if one.kind == UNMERGED else one for one in plan.consequences]
+    plan = plan._replace(state_files=files._replace(edits=tuple(one for one in comparison.edits() if one.is_dropped)))
     return plan._replace(consequences=(*reviewed, *_later_applies(plan, files, last))), drift
 
 

@@ -25,7 +25,9 @@ def test_a_prune_of_some_files_is_refused_also_without_other_steps(logctl, tmp_p
 def test_a_dropped_line_lowers_no_retention_unasked(logctl, tmp_path, retention, code):
     path = write(tmp_path / "a.yaml", logctl.topic, {logctl.topic: {"retention.ms": retention}})
     logctl(f"state apply {path} -y")
-    logctl(f"state apply {write(path, logctl.topic, [logctl.topic])} --prune -y", code)
+    plan = logctl(f"state plan {write(path, logctl.topic, [logctl.topic])} --prune -o json", code).data
+    assert logctl.run("state apply --plan - -y", stdin=plan).code == code
+    logctl(f"state apply {path} --prune -y", code)
     assert ("retention.ms" in logctl.settings()) == bool(code)
 
 
