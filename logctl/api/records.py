@@ -76,6 +76,7 @@ class Records(Iterator[Record]):
 
     def __init__(self, sessions: Sessions, request: ReadRequest, allowed: frozenset[str]) -> None:
         self._messages, self._context = Messages(), copy_context()
+        self._group = request.group
         self._run: RecordRead | None = None
         self._batch: Iterator[Record] = iter(())
         self._last: Record | None = None
@@ -287,6 +288,9 @@ class RecordIo(Commands):
 
         if isinstance(records, Record | Mapping | bytes | str):
             raise UsageError("`records` is a single record", "put the record in a list")
+        if isinstance(records, Records) and records._group is not None:
+            hint = "use `record.copy` with `group`, which commits together with the copies"
+            raise UsageError(f"group {records._group} would commit records that are not written yet", hint)
         if partition is not None and partitioner is not None:
             raise UsageError("`partition` cannot be combined with `partitioner`")
         files = plain_value("schema_file", [key_schema_file, schema_file])

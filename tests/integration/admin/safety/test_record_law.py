@@ -46,6 +46,8 @@ def test_no_read_joins_the_group_of_a_running_application(logctl, kafka):
 def test_an_iterator_commits_the_records_that_were_processed_and_no_more(logctl, kafka):
     write(logctl.bootstrap, logctl.topic, numbered(6))
     with kafka.record.consume(logctl.topic, group=logctl.topic) as records:
+        with pytest.raises(api.UsageError):
+            kafka.record.produce(logctl.topic, records)
         assert [next(records).value, next(records).value] == [b"0", b"1"]
     assert logctl.offsets()[0] == 2
     with pytest.raises(ZeroDivisionError), kafka.record.consume(logctl.topic, group=logctl.topic) as records:
