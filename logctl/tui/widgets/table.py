@@ -363,6 +363,8 @@ class ItemTable(ScrollView, can_focus=True):
             self.go_to(place)
 
     def _scroll_to_cursor(self) -> None:
+        if not self.size.height:  # before the first layout, which calls this again
+            return
         first, lines = self.scroll_offset.y, self.lines
         if self._cursor < first:
             self.scroll_to(y=self._cursor, animate=False, force=True, immediate=True)

@@ -97,7 +97,7 @@ def abandoned_move(operator, topic, line):
 def test_a_repeated_job_waits_for_the_lease_of_the_killed_job(team, address, tmp_path, monkeypatch, command):
     ann, bob = team
     topic, file = command.split()[0], tmp_path / "state.yaml"
-    file.write_text(f"owner: shop\ntopics: [{{name: {topic}, partitions: 1, replication_factor: 2}}]")
+    file.write_text(f"owner: {topic}\ntopics: [{{name: {topic}, partitions: 1, replication_factor: 2}}]")
     line = f"{command.format(file=file, topic=topic)} --throttle 1MiB -y"
     plan_id, job = abandoned_move(ann, topic, line), crashing.Operator(bob.home, address)
     with open_session(ClusterTarget(address), 30) as session, ExitStack() as lease:
