@@ -431,6 +431,15 @@ def build_batch(
     return batch
 
 
+def empty_batch(base_offset: int, offsets: int, leader_epoch: int) -> bytearray:
+    """Return a batch that takes this many offsets, and has neither records nor a timestamp."""
+    batch, length = bytearray(HEADER_BYTES), HEADER_BYTES - LENGTH_PREFIX_BYTES
+    producer = NO_PRODUCER_ID, -1, -1
+    HEADER.pack_into(batch, 0, base_offset, length, leader_epoch, MAGIC, 0, 0, offsets - 1, -1, -1, *producer, 0)
+    _CRC.pack_into(batch, 17, crc32c(memoryview(batch)[CRC_START:]))
+    return batch
+
+
 def end_txn_marker(*, commit: bool, coordinator_epoch: int, timestamp: int) -> NewRecord:
     """The record that ends a transaction; write it with `control=True, transactional=True`."""
     key = _CONTROL_KEY.pack(0, CONTROL_COMMIT if commit else CONTROL_ABORT)

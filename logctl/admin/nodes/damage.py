@@ -61,8 +61,9 @@ class LogDamage(NamedTuple):
     def hint(self) -> str:
         if self.is_lost:
             return (
-                f"new records get these offsets again: move the consumer groups with {Command('group reset')}, or "
-                "stop the node and restore the folder from a backup. This finding ends with the node's next start"
+                "consumers continue behind these offsets. To get the records back, stop the node and restore the "
+                "folder from a backup, which drops the records since the loss. This finding ends with the node's next "
+                "start"
             )
         if self.is_replaced:
             return (
@@ -101,8 +102,7 @@ class LogDamage(NamedTuple):
         if self.is_internal:
             return f"there is no other replica, and an internal topic cannot be trimmed. {restore}"
         return (
-            "there is no other replica, and the other records are still served. Clients that check no checksums, as "
-            f"librdkafka by default, get the altered records without an error. {restore}, or move consumers to offset "
+            f"there is no other replica, so consumers stop at the damage. {restore}, or move consumers to offset "
             f"{self.end_offset} with {Command('group reset')}. The finding also ends with {self._trim}"
         )
 

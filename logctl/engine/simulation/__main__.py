@@ -28,7 +28,7 @@ def _parser() -> argparse.ArgumentParser:
         "--minutes",
         type=float,
         default=MINUTES,
-        help=f"simulated minutes of each workload but --single-node and --power-cut (default: {MINUTES})",
+        help=f"simulated minutes, unless the workload has a length of its own (default: {MINUTES})",
     )
     for name, workload in WORKLOADS.items():
         parser.add_argument(
@@ -45,8 +45,9 @@ def main(arguments: list[str] | None = None) -> int:
     names = given.workloads or ["single-node" if given.nodes == 1 else "replication"]
     if "power-cut" in names and (len(names) > 1 or given.nodes not in (1, 3) or given.minutes != MINUTES):
         parser.error("--power-cut has three nodes, and its own workload and length")
-    if "single-node" in names and (len(names) > 1 or given.nodes != 1):
-        parser.error("--single-node has one node, and its own workload")
+    for name in {"single-node", "only-copies"}.intersection(names):
+        if len(names) > 1 or given.nodes != 1:
+            parser.error(f"--{name} has one node, and its own workload")
     world = WORKLOADS[max(names, key=list(WORKLOADS).index)].create(given.seed, given.nodes)
     begun_s = time.process_time()
     if not given.last:

@@ -16,38 +16,22 @@ must be marked if the intact node never learned that it had left the in-sync set
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from random import Random
 from typing import Final
 
 from logctl.engine.broker.metadata.loader import peek_image
 from logctl.engine.log.scan import Scanner
 from logctl.engine.log.strays import list_strays
-from logctl.engine.simulation.administrator import ClusterAdministrator
 from logctl.engine.simulation.client_ledger import ClientLedger, Partition, ProducedRecord, ensure, read_all
-from logctl.engine.simulation.clients import BASE_TOPIC, SimulatedClient, SimulatedProducer
-from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.clients import BASE_TOPIC
 from logctl.engine.simulation.disk import SimulatedDisk
 from logctl.engine.simulation.faults import COPYING
 from logctl.engine.simulation.machine import Machine
+from logctl.engine.simulation.scripted import LOG_DIR, PARTITIONS, Script, ScriptedSimulation
 from logctl.wire.records import iter_batches, iter_records
 
-_LOG_DIR: Final = "/data/a"
-_PARTITIONS: Final = 3
 _WAVE_S: Final = 18.0
-_LOOK_S: Final = 0.2
-
-Script = Iterator[float]
-"""Yields seconds to wait."""
-
-
-class _TopicCreator(ClusterAdministrator):
-    def act(self) -> None:
-        if BASE_TOPIC not in self.world.ledger.topics and not self.session.pending:
-            self.create(BASE_TOPIC, _PARTITIONS)
-
-    def replica_count(self) -> int:
-        return 3
 
 
 class _OutageLedger(ClientLedger):
@@ -57,7 +41,7 @@ class _OutageLedger(ClientLedger):
         return self.may_reuse_offsets
 
 
-class PowerCutSimulation(SimulatedCluster):
+class PowerCutSimulation(ScriptedSimulation):
     """`outcome` describes the case that the seed has played."""
 
     ledger: _OutageLedger
@@ -65,28 +49,18 @@ class PowerCutSimulation(SimulatedCluster):
     turn_s = (0.05, 0.5)
 
     def __init__(self, seed: int) -> None:
-        settings = {"min.insync.replicas": "2", "log.dirs": _LOG_DIR}
-        super().__init__(seed, 3, settings, {"eligible.leader.replicas.version": 1})
-        self.recovering = True  # no faults but those of the script
+        super().__init__(seed, 3, {"min.insync.replicas": "2"}, {"eligible.leader.replicas.version": 1})
         self.outcome = ""
         self._choices = Random(f"power cut {seed}")
         self._victim = self.machines[self._choices.choice(self.node_ids)]
         self._fate = self._choices.choice(("intact", "empty", "old copy", "old copy"))
         self._stops_one_by_one = seed % 2 == 1
-        self._held_down: set[Machine] = set()
         self._held: dict[Machine, set[int]] = {}
         """The values on each disk after the outage."""
         self._excused: set[int] = set()
         self._must_alarm: set[int] = set()
         self._may_refuse: Machine | None = None
         self._has_refused = False
-
-    def _create_clients(self) -> list[SimulatedClient]:
-        return [_TopicCreator(self, "admin"), *(SimulatedProducer(self, f"plain-{number}", -1) for number in (1, 2))]
-
-    def _start(self, machine: Machine) -> None:
-        if machine not in self._held_down:
-            machine.start()
 
     def node_ticked(self, machine: Machine) -> None:
         if not self.ledger.may_reuse_offsets:
@@ -96,21 +70,6 @@ class PowerCutSimulation(SimulatedCluster):
         if kind == "fatal" and machine is self._may_refuse:
             machine.faulty = self._has_refused = True
             self._held_down.add(machine)
-
-    def _next_event(self) -> None:
-        self._advance(self._script())
-
-    def _advance(self, script: Script) -> None:
-        if (wait_s := next(script, None)) is None:
-            self.loop.stop()
-        else:
-            self.loop.call_later(wait_s, self._advance, script)
-
-    def _wait_for(self, condition: Callable[[], bool], violation: str) -> Script:
-        deadline_s = self.time() + self.recovery_s
-        while not condition():
-            ensure(self.time() < deadline_s, violation)
-            yield _LOOK_S
 
     # The scenario.
 
@@ -190,12 +149,12 @@ class PowerCutSimulation(SimulatedCluster):
         """The old copy returns with one intact node: allow the loss of what only the absent node has."""
         self._may_refuse = absent
         own, known = (
-            peek_image(machine.disk, _LOG_DIR).brokers.get(self._victim.node_id) for machine in (self._victim, present)
+            peek_image(machine.disk, LOG_DIR).brokers.get(self._victim.node_id) for machine in (self._victim, present)
         )
         is_recognisable = own and known and known.epoch > own.epoch and not known.fenced
         if not is_recognisable:
             self._excused = self._acknowledged().keys() - self._held.get(present, set())
-        topics = [peek_image(machine.disk, _LOG_DIR).topics.get(BASE_TOPIC) for machine in (self._victim, present)]
+        topics = [peek_image(machine.disk, LOG_DIR).topics.get(BASE_TOPIC) for machine in (self._victim, present)]
         self._must_alarm = {
             value
             for value, number in self._acknowledged().items()
@@ -226,7 +185,7 @@ class PowerCutSimulation(SimulatedCluster):
 
         def serves() -> bool:
             written = {number for value, number in self._acknowledged().items() if value not in before}
-            return len(written) == _PARTITIONS or self._has_refused
+            return len(written) == PARTITIONS or self._has_refused
 
         if len(intact) > 1:
             yield from self._wait_for(serves, "two serve: two intact nodes run, but a partition takes no writes")
@@ -238,17 +197,17 @@ class PowerCutSimulation(SimulatedCluster):
     def _check_end(self) -> Script:
         def is_in_sync() -> bool:
             replicas = [replica for node in self.nodes for replica in node.broker.replicas]
-            return sum(replica.leader_id >= 0 and len(replica.isr) == 3 for replica in replicas) == 3 * _PARTITIONS
+            return sum(replica.leader_id >= 0 and len(replica.isr) == 3 for replica in replicas) == 3 * PARTITIONS
 
         yield from self._wait_for(lambda: is_in_sync() or self._has_refused, "liveness: a replica is not in sync")
         self.invariants.match([machine.node for machine in self._running() if machine.node], lambda text: None)
         lost, kept, reported = self._lost(), set[int](), set[int]()
         for machine in self.machines.values():
-            folders = [path for path, _ in list_strays(machine.disk, _LOG_DIR) if f"/{BASE_TOPIC}-" in path]
+            folders = [path for path, _ in list_strays(machine.disk, LOG_DIR) if f"/{BASE_TOPIC}-" in path]
             if machine in self._held_down:
-                folders += [f"{_LOG_DIR}/{BASE_TOPIC}-{number}" for number in range(_PARTITIONS)]
+                folders += [f"{LOG_DIR}/{BASE_TOPIC}-{number}" for number in range(PARTITIONS)]
             kept.update(value for folder in folders for value in values_in(machine.disk, folder))
-            alarms = [path for path, cut in list_strays(machine.disk, _LOG_DIR) if cut and cut.is_loss]
+            alarms = [path for path, cut in list_strays(machine.disk, LOG_DIR) if cut and cut.is_loss]
             ensure(not alarms or self._may_refuse is not None, f"false alarm: {alarms} report a loss")
             reported.update(value for folder in alarms for value in values_in(machine.disk, folder))
         missed = (lost & self._must_alarm) - reported

@@ -15,13 +15,15 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.common.errors import LogctlError
 from logctl.engine.broker.jobs import JobCancelled, PooledJob
+from logctl.engine.simulation.client_ledger import ensure
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 
 if TYPE_CHECKING:
     from logctl.engine.simulation.node import ProcessLoop
 
 STORE_URL: Final = "file:///simulated"
-STORE_FAULTS: Final = ("slow", "away", "read-only", "refuses some", "loses responses")
+STORE_FAULTS: Final = ("slow", "away", "read-only", "refuses some", "loses responses", "replaced")
+"""A store that is replaced has no object when a node asks for its size, as a node does before it writes."""
 _DELAY_S: Final = 0.01
 _SLOW_S: Final = 1.5
 
@@ -87,6 +89,7 @@ class _Replay:
     """`answers`: the results and errors of the job's requests so far. `is_due`: the next request is answered now."""
 
     job: PooledJob[Any]
+    faults_at_start: dict[int, str]
     answers: list[Any] = field(default_factory=list)
     position: int = 0
     is_due: bool = False
@@ -110,7 +113,7 @@ class SimulatedJobs:
     # The runner.
 
     def start(self, job: PooledJob[Any]) -> None:
-        self.loop.call_later(self._random.random() * _DELAY_S, self._run, _Replay(job))
+        self.loop.call_later(self._random.random() * _DELAY_S, self._run, _Replay(job, self._bucket.faults))
 
     def _run(self, replay: _Replay) -> None:
         self._current, replay.position = replay, 0
@@ -156,6 +159,11 @@ class SimulatedJobs:
         fault, is_hit = self._bucket.faults.get(self.node_id), self._random.random() < 0.4
         if fault == "away" or (fault == "read-only" and writes) or (fault == "refuses some" and is_hit):
             raise StoreFault(f"The simulated object store has failed with an injected fault: {fault}")
+        if fault == "replaced" and writes:
+            assert self._current is not None
+            is_late = self._current.faults_at_start is not self._bucket.faults
+            ensure(is_late, f"own store: node {self.node_id} writes to an empty folder in the place of its store")
+            raise StoreFault("The simulated object store was replaced during a job")
         answer = carry_out()
         if fault == "loses responses" and is_hit:
             raise StoreFault(f"Injected fault: an object store {'write' if writes else 'read'} lost its response")
@@ -176,7 +184,13 @@ class SimulatedJobs:
         return content[position:][:length]
 
     def size(self, key: str) -> int:
-        return len(self.get(key))
+        def carry_out() -> int:
+            if self._bucket.faults.get(self.node_id) == "replaced":
+                raise ObjectMissing(self.url, key)
+            return len(self._content(key))
+
+        size_bytes: int = self._request(carry_out)
+        return size_bytes
 
     def delete(self, keys: Sequence[str]) -> None:
         """In two steps, so that a fault can leave some of the objects."""

@@ -115,9 +115,15 @@ class TieringSimulation(TransactionSimulation):
             return
         fault = self.random.choice(STORE_FAULTS)
         node_ids = self.random.choice((self.node_ids, [self.random.choice(self.node_ids)]))
+        if fault == "replaced" and not self._has_lasting_segment():
+            fault = "away"
         self.bucket.faults = dict.fromkeys(node_ids, fault)
         self.trace.note("store", fault, f"for {node_ids}")
         self.loop.call_later(self.random.uniform(*_STORE_FAULT_S), self._mend_store)
+
+    def _has_lasting_segment(self) -> bool:
+        """Return whether the cluster has remote segments. Without any, a node takes an empty folder for its store."""
+        return sum(len(known.finished) for known in self.ledger.catalogue.values()) > 5
 
     def _mend_store(self) -> None:
         self.bucket.faults = {}

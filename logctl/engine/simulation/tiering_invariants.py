@@ -296,7 +296,7 @@ class TieringLedger(TransactionLedger):
                 return f"remote segment {key_of(segments[0], '')} of a deleted or no longer tiered topic still exists"
             listed.update(key_of(segment, "") for segment in segments)
         listed.update(stem for stem, jobs in self.bucket.late.items() if not jobs.loop.alive)
-        orphans = (key for key in self.bucket.objects if stem_of(key) not in listed)
+        orphans = (key for key in self.bucket.objects if "/" in key and stem_of(key) not in listed)
         return next((f"object {key}, which belongs to no remote segment, was not deleted" for key in orphans), "")
 
 

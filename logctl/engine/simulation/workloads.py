@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from logctl.engine.simulation.cluster import SimulatedCluster
 from logctl.engine.simulation.full_volumes import FullVolumeSimulation
 from logctl.engine.simulation.lost_directories import LostDirectorySimulation
+from logctl.engine.simulation.only_copies import OnlyCopySimulation
 from logctl.engine.simulation.power_cuts import PowerCutSimulation
 from logctl.engine.simulation.shares import ShareSimulation
 from logctl.engine.simulation.single_node import SingleNodeSimulation
@@ -34,6 +35,7 @@ WORKLOADS: Final = {
         "an outage of three nodes, which return intact, empty or as an old copy",
         lambda seed, _: PowerCutSimulation(seed),
     ),
+    "only-copies": Workload("lost and altered logs of one node", lambda seed, _: OnlyCopySimulation(seed)),
     "stalled-disks": Workload("disks that stall or are slow", StalledDiskSimulation),
     "lost-directories": Workload("log directories that vanish or are replaced", LostDirectorySimulation),
     "storage": Workload("compaction, retention and moves of replicas", StorageSimulation),

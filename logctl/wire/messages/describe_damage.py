@@ -22,7 +22,7 @@ class DamagedPartition(Struct):
     description: str = field(STRING, "0+")  # what is wrong there, and in which file
     places: int = field(INT32, "0+")  # how many damaged places the log has
     is_replaced: bool = field(BOOL, "0+")  # the log was set aside, to be copied from another replica
-    is_lost: bool = field(BOOL, "0+")  # the only copy of the log is gone, and its offsets begin again
+    is_lost: bool = field(BOOL, "0+")  # the only copy has lost these records
     is_compact_only: bool = field(BOOL, "0+")  # the cleanup.policy lacks delete, so DeleteRecords is refused
 
 

@@ -20,6 +20,7 @@ from support.fakes.assembled import Assembled
 from support.fakes.group_node import GroupNode
 
 from logctl.engine.simulation.disk import SimulatedDisk
+from logctl.tier.identity import identity_key
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -36,18 +37,23 @@ BATCH_BYTES: Final = 270
 
 
 class DictStore:
-    """As much of an `ObjectStore` as a node uses. `reads`: the key and position of each `get`."""
+    """As much of an `ObjectStore` as a node uses. `reads`: the key and position of each `get`. The objects that name
+    a cluster are in `identities`, not in `content`."""
 
     url = "file:///bucket"
 
     def __init__(self) -> None:
         self.content: dict[str, bytes] = {}
+        self.identities: set[str] = set()
         self.reads: list[tuple[str, int]] = []
         self.is_away = False
 
     def put(self, key, parts, size_bytes):
         self._reach()
-        self.content[key] = b"".join(parts)
+        if key.startswith(identity_key("")):
+            self.identities.add(key)
+        else:
+            self.content[key] = b"".join(parts)
 
     def get(self, key, position=0, length=None):
         size = self.size(key)
@@ -56,9 +62,9 @@ class DictStore:
 
     def size(self, key):
         self._reach()
-        if key not in self.content:
+        if key not in self.content and key not in self.identities:
             raise ObjectMissing(self.url, key)
-        return len(self.content[key])
+        return len(self.content.get(key, b""))
 
     def delete(self, keys):
         self._reach()

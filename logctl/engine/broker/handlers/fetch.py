@@ -330,7 +330,7 @@ class Fetching:
         asked, up_to = wanted.asked, replica.log.written_end
         found = None
         if self._full < _MOST_TO_COPY:
-            found = replica.read(asked.fetch_offset, self._room_bytes(asked), up_to, not self._bytes)
+            found = replica.read(asked.fetch_offset, self._room_bytes(asked), up_to, not self._bytes, to_copy=True)
         self._note_progress(replica, asked)
         if wanted.log_start_offset not in (_UNDEFINED, replica.log.start_offset):
             self._urgent = True

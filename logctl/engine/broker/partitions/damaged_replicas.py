@@ -9,25 +9,34 @@ sync, because others would copy the damage, or miss what is gone. So as soon as 
 The controller removes it from the in-sync set and elects another leader. Then the folder is set aside, with everything
 in it, and the replica copies from the new leader, beginning with an empty log. Until then the damaged replica stays in
 use and in sync; a tiered replica removes the damaged segments whose records the store has (`tiering/partition.py`).
+Consumers get the batches before known damage, and an error at the damage (`Replica.read`). The file `known-damage` in
+the log's folder keeps the places for the next opening, which can come long before the next scrub. Each line has a
+`Suspicion`, and the checksum of the header there: in a segment that was written anew, the place means nothing.
 
 A log that is shorter than a clean shutdown left it is worse, because followers would truncate theirs. It is reported as
-lost at once, and not served until then.
+lost at once, and not served until then. Without another replica, the log continues at the end that the checkpoints
+have: batches without records, as compaction leaves them, take the lost offsets, and the log's start offset stays.
 """
 
 from __future__ import annotations
 
+import zlib
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER, PartitionRegistration, TopicImage
+from logctl.engine.broker.partitions.log_dirs import LogPosition
+from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER, PartitionRegistration
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.scrub import Suspicion
+from logctl.engine.log.validation import REPLICATION
 from logctl.wire import errors
 from logctl.wire.errors import WireError
+from logctl.wire.records import HEADER_BYTES, empty_batch
 
 if TYPE_CHECKING:
-    from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
+    from logctl.engine.broker.partitions.log_dirs import LogDir
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
     from logctl.engine.log.log import Log
@@ -39,6 +48,8 @@ _REMEMBERED_REPLACEMENTS: Final = 100
 _SHORT: Final = "is shorter than at the last clean shutdown"
 _COPIED_AGAIN: Final = "The log is copied again from the leader once another in-sync replica is found undamaged"
 _ONLY_COPY: Final = "There is no other replica, so the log stays in use; `logctl cluster health` has the remedies"
+_OFFSETS_OF_A_BATCH: Final = 1 << 30
+_PLACES_FILE: Final = "known-damage"
 
 
 class Damage(NamedTuple):
@@ -49,6 +60,7 @@ class Damage(NamedTuple):
     description: str
     segment: Segment
     is_gap: bool
+    suspicion: Suspicion
 
     def is_in(self, log: Log) -> bool:
         """False once these records are deleted or truncated."""
@@ -100,18 +112,18 @@ class DamagedReplicas:
             return
         try:
             log = replica.log
-            description, segment = log.checks.damage_at(*suspicion), log.checks.segment_at(suspicion.base)
+            damage = _confirmed(log, suspicion)
         except DiskFault, WireError:
             return  # the replica manager reports and handles a failing directory
-        if not description or segment is None:
-            return
-        offset = max(suspicion.offset, suspicion.base)
-        end_offset = log.checks.offset_behind_damage(segment, suspicion.position)
-        damage = Damage(offset, end_offset, description, segment, suspicion.position >= segment.size)
-        if damage.is_in(log) and not self._is_known(replica, offset):
+        if damage and not self._is_known(replica, offset := damage.offset):
             self._waiting.setdefault(replica, {})[offset] = damage
+            if not damage.is_gap:
+                known = {one.offset: one for one in (*replica.damage, damage) if one.is_in(log)}
+                replica.damage = [known[first] for first in sorted(known)]
+                with suppress(DiskFault):
+                    _store_places(log, replica.damage)
             remedy = _COPIED_AGAIN if replica.size > 1 else _ONLY_COPY
-            self._log_event("recovery", f"{log.name} is damaged at offset {offset}: {description}. {remedy}")
+            self._log_event("recovery", f"{log.name} is damaged at offset {offset}: {damage.description}. {remedy}")
             self.on_found(replica)
 
     def in_use(self, replica: Replica) -> list[Damage]:
@@ -133,27 +145,31 @@ class DamagedReplicas:
         leaving = [report for replica, report in self._reported.items() if report and not replica.removed]
         return [*in_use, *leaving, *self.past_reports]
 
-    def found_missing(
-        self, topic: TopicImage, place: LogPosition, partition: PartitionRegistration, directory: LogDir
-    ) -> None:
-        """A log has no folder. Report its records as lost if it had some, and there is no other copy."""
-        end_offset = max(directory.recovery_point(place), directory.high_watermark(place))
-        start_offset = directory.start_offset(place) or 0
-        if end_offset > start_offset and len(partition.replicas) == 1:
-            self._note_loss(topic.topic_id, place, 0, end_offset, f"the folder {directory.path_of(place)} is missing")
+    def known_end(self, replica: Replica, directory: LogDir) -> int:
+        """Return the offset at which the only copy of a log must end at least. It is 0 for a replicated log, and for a
+        tiered log, which continues behind its remote segments."""
+        if replica.size > 1 or self._replicas.config_of(replica.topic).remote_storage_enable:
+            return 0
+        place = LogPosition(replica.topic, replica.partition)
+        return max(directory.recovery_point(place), directory.high_watermark(place))
 
-    def check_end(self, replica: Replica, log: Log, place: LogPosition, directory: LogDir) -> None:
-        """Report the loss if the only copy of a log, just opened, ends below what was flushed."""
-        if log.written_end < (end_offset := directory.recovery_point(place)):
-            self._note_loss(replica.topic_id, place, log.written_end, end_offset, f"the end of {log.path} is missing")
-
-    def _note_loss(self, topic_id: bytes, place: LogPosition, offset: int, end_offset: int, reason: str) -> None:
-        """A tiered log continues behind its remote segments, and reports that itself."""
-        if not self._replicas.config_of(place.topic).remote_storage_enable:
-            report = DamageReport(topic_id, place.partition, offset, end_offset, reason, 1, is_lost=True)
-            self.past_reports.append(report)
-            lost = f"{place.folder} has lost its records from offset {offset} to {end_offset - 1}"
-            self._log_event("recovery", f"{lost}: {reason}. New records get these offsets again")
+    def continue_at_known_end(self, replica: Replica, log: Log, directory: LogDir, wall_ms: int) -> None:
+        """Report the loss if a log, just opened, ends below its known end, and give out none of the lost offsets again.
+        Durable on return. Raises DiskFault."""
+        offset, end_offset = log.written_end, self.known_end(replica, directory)
+        if offset >= end_offset:
+            return
+        for base in range(offset, end_offset, _OFFSETS_OF_A_BATCH):
+            batch = empty_batch(base, min(end_offset - base, _OFFSETS_OF_A_BATCH), max(log.leader_epoch, 0))
+            log.appender.stage(memoryview(batch), log.leader_epoch, wall_ms, REPLICATION)
+            log.appender.write()
+        log.flush()
+        reason = f"they are missing in {log.path}"
+        self.past_reports.append(
+            DamageReport(replica.topic_id, replica.partition, offset, end_offset, reason, 1, is_lost=True)
+        )
+        lost = f"{log.name} has lost its records from offset {offset} to {end_offset - 1}"
+        self._log_event("recovery", f"{lost}: {reason}. The log continues at offset {end_offset}")
 
     def found_short(self, replica: Replica) -> None:
         """Its log was opened late, and lacks records."""
@@ -207,3 +223,35 @@ class DamagedReplicas:
 def _report(replica: Replica, known: dict[int, Damage]) -> DamageReport:
     offset, end_offset, description, *_ = known[min(known)]
     return DamageReport(replica.topic_id, replica.partition, offset, end_offset, description, len(known))
+
+
+def stored_damage(log: Log) -> list[Damage]:
+    """Return the damage that was found before the log was opened, and is still there."""
+    found = []
+    with suppress(DiskFault, ValueError):  # the scrub finds the damage again
+        path = f"{log.path}/{_PLACES_FILE}"
+        for line in log.disk.read_file(path).splitlines() if log.disk.exists(path) else ():
+            base, position, offset, checksum = map(int, line.split())
+            if (segment := log.checks.segment_at(base)) and _header_checksum(segment, position) == checksum:
+                found.append(_confirmed(log, Suspicion(base, position, offset)))
+    return list(filter(None, found))
+
+
+def _store_places(log: Log, damage: Iterable[Damage]) -> None:
+    places = ((*one.suspicion, _header_checksum(one.segment, one.suspicion.position)) for one in damage)
+    log.disk.write_file(f"{log.path}/{_PLACES_FILE}", b"".join(b"%d %d %d %d\n" % place for place in places))
+
+
+def _header_checksum(segment: Segment, position: int) -> int:
+    return zlib.crc32(segment.file().pread(HEADER_BYTES, position))
+
+
+def _confirmed(log: Log, suspicion: Suspicion) -> Damage | None:
+    """Return the damage at a suspected place of a log. Raises DiskFault."""
+    description, segment = log.checks.damage_at(*suspicion), log.checks.segment_at(suspicion.base)
+    if not description or segment is None:
+        return None
+    offset = max(suspicion.offset, suspicion.base)
+    end_offset = log.checks.offset_behind_damage(segment, suspicion.position)
+    damage = Damage(offset, end_offset, description, segment, suspicion.position >= segment.size, suspicion)
+    return damage if damage.is_in(log) else None

@@ -6,9 +6,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from logctl.engine.broker.partitions.damaged_replicas import stored_damage
+from logctl.engine.broker.partitions.log_dirs import LogDir
 from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -60,18 +63,27 @@ class LazyLogs:
                 takes_back=takes_back,
             )
             if replica.size == 1:
-                self._damages.check_end(replica, log, location.place, location.directory)
+                self._continue_at_known_end(replica, log, location.directory)
                 if location.directory.lower(location.place, log.written_end):
                     location.directory.save_corrections()
             if location.directory.is_cut_short(location.place, log.written_end):
                 log.close(clean=False)
                 self._damages.found_short(replica)
                 raise WireError(errors.KAFKA_STORAGE_ERROR)
+            replica.damage = stored_damage(log)
             return log
         except DiskFault as fault:
             if not self._faults.tolerates(location.directory, fault):
                 self._faults.fail_at(location, fault)
             raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
+
+    def _continue_at_known_end(self, replica: Replica, log: Log, directory: LogDir) -> None:
+        try:
+            self._damages.continue_at_known_end(replica, log, directory, self._wall_ms())
+        except DiskFault:
+            with suppress(DiskFault):
+                log.close(clean=False)
+            raise
 
     def make_folders(self, count: int) -> None:
         """Create up to `count` of the folders that new logs need."""

@@ -17,7 +17,7 @@ restart it begins where the checkpoint has it.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.partitions.arrival_times import ArrivalTimes
@@ -33,6 +33,7 @@ from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.partitions.damaged_replicas import Damage
     from logctl.engine.broker.partitions.outline import Outline
     from logctl.engine.broker.partitions.pending_writes import Appends
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
@@ -57,6 +58,7 @@ class Replica(WatchKey):
         "awake",
         "closed_at",
         "closed_bytes",
+        "damage",
         "discard_count",
         "durable",
         "epoch_start",
@@ -135,6 +137,8 @@ class Replica(WatchKey):
         self.refusal = errors.NOT_LEADER_OR_FOLLOWER
         self.is_held = False
         """This node is the leader, but serves nothing yet (`tiering/continuation.py`)."""
+        self.damage: Sequence[Damage] = ()
+        """The batches that are known to be damaged, by offset (`damaged_replicas.py`)."""
         self.discard_count = 0
         """How often staged batches did not reach the file."""
         self.flush_every_batch = flush_every_batch
@@ -498,17 +502,35 @@ class Replica(WatchKey):
             raise WireError(self.refusal)
         self.check_epoch(current_leader_epoch)
 
-    def read(self, offset: int, max_bytes: int, up_to_offset: int, minimum_one_batch: bool) -> FileRange | None:
-        """Where the batches from `offset` on lie, or None where there are none yet.
+    def read(
+        self, offset: int, max_bytes: int, up_to_offset: int, minimum_one_batch: bool, *, to_copy: bool = False
+    ) -> FileRange | None:
+        """Where the batches from `offset` on lie, or None where there are none yet. They end before known damage,
+        unless they are read `to_copy` them: a follower checks each batch itself.
 
-        Raises WireError OFFSET_OUT_OF_RANGE or OFFSET_MOVED_TO_TIERED_STORAGE, and DiskFault.
+        Raises WireError OFFSET_OUT_OF_RANGE, OFFSET_MOVED_TO_TIERED_STORAGE or that of damage, and DiskFault.
         """
         log = self.log
+        if self.damage and not to_copy:
+            up_to_offset = self._sound_end(offset, up_to_offset)
         position, size = log.history.recent_range(offset, up_to_offset)  # the usual read, at the end of the log
         if 0 < size <= max_bytes and offset >= log.start_offset and log.open_files.may_hold(file := log.active.file()):
             return FileRange(file, position, size, log.open_files.kept_append(log.active, position, size))
         found = log.read(offset, max_bytes, up_to_offset, minimum_one_batch)
         return FileRange(found.file, found.position, found.length) if found.file is not None else None
+
+    def _sound_end(self, offset: int, up_to_offset: int) -> int:
+        """Return where a read must end. Raises WireError for a damaged offset: a retriable error if another replica or
+        remote storage may have the records, and otherwise CORRUPT_MESSAGE."""
+        log = self.log
+        damage = next((one for one in self.damage if offset < one.end_offset and one.is_in(log)), None)
+        if damage is None or offset < max(log.start_offset, log.local_start_offset):
+            return up_to_offset
+        if offset < damage.offset:
+            return min(up_to_offset, damage.offset)
+        has_other_copy = self.size > 1 or log.config.remote_storage_enable
+        code = errors.KAFKA_STORAGE_ERROR if has_other_copy else errors.CORRUPT_MESSAGE
+        raise WireError(code, f"{log.name} is damaged at offset {damage.offset}: {damage.description}")
 
 
 class _ClosedReplica(Replica):

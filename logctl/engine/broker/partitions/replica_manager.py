@@ -260,9 +260,6 @@ class ReplicaManager:
                 self.unreported[topic.topic_id, number] = LOST_DIRECTORY
                 return
         is_lost = found is None and self.losses.is_certain(place, partition, directory, self.directories)
-        if found is None:
-            self.damages.found_missing(topic, place, partition, directory)
-            directory.forget(place, is_lost=is_lost)
         replica = Replica(
             topic.name,
             topic.topic_id,
@@ -273,10 +270,16 @@ class ReplicaManager:
             flush_every_batch=self._rules.flush_every_batch,
         )
         replica.size, replica.space = len(partition.replicas), directory.space.for_topic(topic.name)
+        lacks_only_copy = found is None and self.damages.known_end(replica, directory) > 0
+        if found is None and not lacks_only_copy:
+            directory.forget(place, is_lost=is_lost)
         replica.known_mark = directory.high_watermark(place)
         location = self._by_name[place] = ReplicaLocation(replica, directory)
         try:
-            if not self._openings.may_wait(place, directory, found=found is not None, is_replicated=replica.size > 1):
+            may_wait = self._openings.may_wait(
+                place, directory, found=found is not None, is_replicated=replica.size > 1
+            )
+            if not may_wait or lacks_only_copy:
                 replica.wake()
             elif replica.size > 1:
                 replica.outline = self._openings.outline(place, directory, found=found is not None)

@@ -11,6 +11,7 @@ a topic that still exists its leader does this, so that it never relies on these
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any, Final
@@ -23,6 +24,7 @@ from logctl.wire.messages.allocate_producer_ids import AllocateProducerIdsReques
 
 if TYPE_CHECKING:
     from logctl.common.errors import LogctlError
+    from logctl.engine.broker.jobs import Rest
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
     from logctl.tier.catalogue import PartitionSegments
     from logctl.tier.segment import RemotePartition, RemoteSegment
@@ -93,8 +95,12 @@ class SegmentDeletion:
             if known.partition not in self._deleting and not tier.writer.is_publishing(known.partition):
                 segments = list(islice(known.deleting.values(), _DELETED_AT_ONCE))
                 self._deleting.add(known.partition)
-                work = partial(lambda segments, rest: delete_segments(tier.store, segments), segments)
+                work = partial(self._delete, segments, tier.store_check())
                 tier.deletions.submit(work, partial(self._deleted, segments), partial(self._failed, known.partition))
+
+    def _delete(self, segments: list[RemoteSegment], check_store: Callable[[], None], rest: Rest) -> None:
+        check_store()
+        delete_segments(self._tier.store, segments)
 
     def _deleted(self, segments: list[RemoteSegment], _: None) -> None:
         self._deleting.discard(segments[0].partition)
@@ -142,7 +148,7 @@ class SegmentDeletion:
                 self.discard(self._repaired.pop(segment.segment_id))
 
     def _delete_discarded(self, now_ms: int) -> None:
-        fault, store = self._discard_fault, self._tier.store
+        fault = self._discard_fault
         if not self._discarded:
             return
         if now_ms < fault.retry_ms:
@@ -155,7 +161,8 @@ class SegmentDeletion:
             fault.failed(error, self._tier.broker.clock())
             self.wake(fault.retry_ms)
 
-        self._tier.deletions.submit(lambda rest: delete_segments(store, segments), lambda _: fault.succeeded(), failed)
+        work = partial(self._delete, segments, self._tier.store_check())
+        self._tier.deletions.submit(work, lambda _: fault.succeeded(), failed)
 
     # ---- topics that are deleted or no longer tiered ----
 

@@ -41,8 +41,7 @@ class ObjectChecks:
         except DiskFault as fault:
             done(fault)
             return
-        trusts_store = is_requested or replica.is_leader  # a leader uploads its new segments there anyway
-        check = SegmentCheck(tier.store, copy, trusts_store=trusts_store, is_thorough=is_requested)
+        check = SegmentCheck(tier.store, copy, tier.store_check(), is_thorough=is_requested)
         ended = partial(self._ended, check, done)
         tier.checks.submit(check.run, ended, ended)
 

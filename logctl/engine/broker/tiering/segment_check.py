@@ -11,7 +11,7 @@ Objects are replaced under their keys. That needs no event in the metadata topic
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from errno import EIO
 from typing import TYPE_CHECKING, Final
 
@@ -24,7 +24,7 @@ from logctl.tier import objects
 from logctl.tier.names import VERIFY_COMMAND
 from logctl.tier.objects import IndexKind, TransformedSegment
 from logctl.tier.other_records import differ, remedy
-from logctl.tier.store import ObjectDamaged, ObjectMissing
+from logctl.tier.store import ObjectDamaged
 from logctl.wire.checksum import crc32c
 
 if TYPE_CHECKING:
@@ -69,17 +69,18 @@ class StoredFile:
 
 
 class SegmentCheck:
-    """`trusts_store`: the store is known to be the cluster's. Otherwise nothing is uploaded to a store that has no
-    object of the partition. `is_thorough`: the check reads the batches that the replica has removed, too, and compares
-    all indexes without a checksum with the batches."""
+    """`check_store` raises StoreFault unless the store is the cluster's own. `is_thorough`: the check reads the
+    batches that the replica has removed, too, and compares all indexes without a checksum with the batches."""
 
-    def __init__(self, store: ObjectStore, copy: LocalCopy, *, trusts_store: bool, is_thorough: bool) -> None:
+    def __init__(
+        self, store: ObjectStore, copy: LocalCopy, check_store: Callable[[], None], *, is_thorough: bool
+    ) -> None:
         self.segment = copy.segment
         self.repaired = ""
         """The fault for which objects were put, even if the job failed afterwards."""
         self._store = store
         self._copy = copy
-        self._trusts_store = trusts_store
+        self._check_store = check_store
         self._is_thorough = is_thorough
 
     def run(self, rest: Rest) -> None:
@@ -89,8 +90,7 @@ class SegmentCheck:
         fault = of_batches or of_indexes
         if fault is None:
             return
-        if isinstance(fault, ObjectMissing) and not self._trusts_store and not self._has_partition():
-            raise fault
+        self._check_store()
         checksums = [crc32c(part) for part in batches.parts(rest)] if of_batches else []
         indexes = self._copy.indexes(rest)
         if indexes is None or (of_indexes and not self._copy.knows_producers):
@@ -103,9 +103,6 @@ class SegmentCheck:
             objects.put_indexes(store, segment._replace(has_aborted=IndexKind.TRANSACTION in indexes), indexes)
         if fault := self._indexes_fault(rest) or (of_batches and self._batches_fault(batches, rest)):
             raise fault
-
-    def _has_partition(self) -> bool:
-        return any(self._store.objects(objects.partition_folder(self.segment.partition)))
 
     def _batches_fault(self, batches: JoinedBatches, rest: Rest) -> ObjectDamaged | None:
         store, segment, key = self._store, self.segment, objects.key_of(self.segment, objects.LOG)

@@ -18,6 +18,7 @@ have changed, or one of its jobs has ended. Only jobs use the store, so a slow s
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
@@ -38,6 +39,7 @@ from logctl.engine.broker.tiering.partition import TieredPartition
 from logctl.engine.broker.tiering.remote_reader import RemoteReader
 from logctl.engine.controller.image import Image, ResourceType
 from logctl.engine.log.disk import DiskFault
+from logctl.tier.identity import ensure_own
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire.errors import WireError
 
@@ -51,6 +53,8 @@ if TYPE_CHECKING:
 
 _PORTION: Final = 16
 """Partitions that one tick visits."""
+_SOUGHT_SEGMENTS: Final = 20
+"""Of as many partitions, in a store that lacks the cluster's object (`tier/identity.py`)."""
 _CREATE_AGAIN_MS: Final = 1000
 _READ_FAULT_MS: Final = 60_000
 """How long a store that was away counts as the error of a partition that is not read any more."""
@@ -97,6 +101,7 @@ class TieredStorage:
         self._later: dict[Replica, int] = {}
         self._later_ms: int | None = None
         self._flushing: dict[Replica, Log] = {}
+        self._has_used_store = False
         self._round_ms = 0
         self._create_ms = 0
         self._moved_starts: dict[Replica, None] = {}
@@ -107,6 +112,20 @@ class TieredStorage:
 
     def log_event(self, message: str) -> None:
         self.broker.log_event("tier", message)
+
+    def store_check(self) -> Callable[[], None]:
+        """Return the function with which a job makes sure that it writes to the cluster's own store. The function
+        raises StoreFault."""
+        homes = self.reader.partitions
+        newest = (known.finished[-1] for home in homes for known in home.catalogue.values() if known.finished)
+        segments = list(islice(newest, _SOUGHT_SEGMENTS))
+        is_unused = not (segments or self._has_used_store) and all(home.is_loaded for home in homes)
+
+        def check() -> None:
+            ensure_own(self.store, self.broker.cluster_id, segments, is_unused=is_unused)
+            self._has_used_store = True
+
+        return check
 
     def partition_of(self, replica: Replica) -> TieredPartition:
         if replica not in self.partitions:

@@ -13,6 +13,7 @@ or reported about that segment before its turn.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -101,7 +102,8 @@ class Uploader:
         if self._upload is not None and self._upload.segment.segment_id not in known.copying:
             self.cancel()  # another leader has taken it for abandoned
         if self._upload is not None:
-            self._job = self._tier.uploads.submit(partial(self._put, self._upload), self._uploaded, self._failed)
+            put = partial(self._put, self._upload, self._tier.store_check())
+            self._job = self._tier.uploads.submit(put, self._uploaded, self._failed)
             self._inspect_following(self._upload, now_ms)
         elif (due := self._due_segment(self._partition.remote.end_offset, now_ms)) is None:
             self.stop()
@@ -230,7 +232,8 @@ class Uploader:
         self._upload, self.waiting_since_ms = _Upload(export, segment, indexes), now_ms
         self._tier.writer.publish([segment], SegmentState.COPY_STARTED)
 
-    def _put(self, upload: _Upload, rest: Rest) -> None:
+    def _put(self, upload: _Upload, check_store: Callable[[], None], rest: Rest) -> None:
+        check_store()
         put_segment(self._tier.store, upload.segment, upload.export.parts(rest), upload.indexes)
 
     def _uploaded(self, _: None) -> None:

@@ -15,6 +15,7 @@ from unit.engine.broker.test_log_dirs import arrive, move, produce, replica
 
 from logctl.engine.broker.partitions import log_retention
 from logctl.engine.broker.partitions.checkpoints import ReplicaLocation
+from logctl.engine.broker.partitions.damaged_replicas import DamagedReplicas
 from logctl.engine.log.checkpoints import read_offsets
 from logctl.engine.log.directory import METADATA_FILE
 from logctl.engine.log.disk import DiskFault, RealDisk
@@ -68,7 +69,8 @@ def test_a_topic_created_again_while_the_node_was_down_inherits_nothing(node: As
 
 
 @pytest.mark.parametrize("crashes_first", [False, True])
-def test_a_truncation_lowers_every_checkpoint(node: Assembled, tmp_path: Path, crashes_first: bool) -> None:
+def test_a_truncation_lowers_every_checkpoint(node, tmp_path, monkeypatch, crashes_first):
+    monkeypatch.setattr(DamagedReplicas, "known_end", lambda *_: 0)  # as for a follower: no other log is truncated
     replica(node).cut(20)
     node.crash() if crashes_first else node.broker.replicas.notes.save_recovery_points([replica(node)])
     assert noted(tmp_path) == {"log-start": 15, "cleaner": 20, "recovery-point": 20, "replication": 20}

@@ -168,7 +168,7 @@ def test_an_only_log_that_is_shorter_than_its_clean_stop_left_it_is_reported(dis
     node.parts.close()
     disk.open(segment).truncate(first_batch_bytes)
     node.crash()
-    assert node.broker.replicas.get("orders", 0).log.end_offset == 1
+    assert node.broker.replicas.get("orders", 0).log.end_offset == 2, "no offset is given out twice"
     [lost] = node.ask(DescribeDamageRequest(), 0).partitions
     assert (lost.offset, lost.end_offset, lost.is_lost) == (1, 2, True)
 

@@ -87,15 +87,15 @@ def test_after_a_crash_only_a_log_that_grew_since_its_checkpoint_is_recovered_at
     assert (end(node), end(node, partition=1), node.said("recovery")) == (3, 2, [])
 
 
-@pytest.mark.parametrize(("change_bytes", "end_offset"), [(10, 3), (-10, 0)], ids=["torn tail", "lost records"])
-def test_after_a_crash_a_changed_end_is_found_at_the_start(node: Assembled, change_bytes: int, end_offset: int) -> None:
+@pytest.mark.parametrize("change_bytes", [10, -10], ids=["torn tail", "lost records"])
+def test_after_a_crash_a_changed_end_is_found_at_the_start(node: Assembled, change_bytes: int) -> None:
     node.restart()
     segment = node.log_dir / "orders-0/00000000000000000000.log"
     os.truncate(segment, segment.stat().st_size + change_bytes)
     node.crash()
     assert awake(node) == [0]
     assert [report.is_lost for report in node.broker.replicas.damages.reports()] == [True] * (change_bytes < 0)
-    assert end(node) == end_offset
+    assert end(node) == 3
 
 
 def test_after_a_crash_the_epochs_of_an_only_copy_are_rebuilt_before_it_serves(node: Assembled) -> None:
@@ -107,12 +107,12 @@ def test_after_a_crash_the_epochs_of_an_only_copy_are_rebuilt_before_it_serves(n
     assert not list(node.log_dir.rglob("*.damaged"))
 
 
-def test_a_high_watermark_beyond_the_end_of_a_log_is_lowered_at_the_start(node: Assembled) -> None:
+def test_an_only_log_continues_at_a_high_watermark_beyond_its_end(node: Assembled) -> None:
     node.restart()
     checkpoint = node.log_dir / "replication-offset-checkpoint"
     checkpoint.write_text("0\n1\norders 0 5\n")
     node.crash()
-    assert "orders 0 3\n" in checkpoint.read_text()
+    assert end(node) == 5
 
 
 def test_a_log_whose_checkpoint_is_lost_is_opened_at_once(node: Assembled) -> None:

@@ -14,6 +14,7 @@ from support.fakes.transaction_node import TransactionNode
 from logctl.engine.broker.replication.replica_checks import ReplicaChecks
 from logctl.engine.controller.image import ResourceType
 from logctl.engine.log import abort_replay
+from logctl.wire import errors
 from logctl.wire.messages.api_versions import ApiVersion, ApiVersionsResponse
 from logctl.wire.messages.check_replica import CheckReplicaRequest
 from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, CompactPartitionsTopic
@@ -116,13 +117,13 @@ def test_a_closed_log_is_opened_only_for_a_finding(node: ScrubbedNode) -> None:
     assert index.read_bytes() == content
 
 
-def test_damage_is_found_by_the_next_pass_and_takes_no_other_record_away(node: ScrubbedNode) -> None:
+def test_known_damage_is_never_served_and_takes_no_other_record_away(node: ScrubbedNode) -> None:
     for _ in range(3):
         produce(node, b"first", b"second")
     node.scrub()
     [segment] = node.files("*.log")
-    flip(segment, segment.stat().st_size // 2)
     content = segment.read_bytes()
+    flip(segment, len(content) // 2)
     node.scrub()
     assert node.damage() == []
     for _ in range(2):
@@ -130,11 +131,19 @@ def test_damage_is_found_by_the_next_pass_and_takes_no_other_record_away(node: S
         node.scrub()
     assert node.damage() == [(2, 4)]
     assert sum(segment.name in sentence for sentence in node.said("recovery")) == 1
+    third = len(content) // 3
+    for reopen in (lambda: None, node.replica.rest, node.restart, node.scrub):
+        reopen()
+        before, damaged, behind = (node.producer.fetch(0, offset) for offset in (0, 2, 4))
+        assert (bytes(before.records), bytes(behind.records)) == (content[:third], content[-third:])
+        assert damaged.error_code == errors.CORRUPT_MESSAGE
+    assert node.damage() == [(2, 4)]
+    flip(segment, len(content) // 2)
+    node.restart()
     assert bytes(node.producer.fetch(0).records) == content
+    flip(segment, len(content) // 2)
     node.restart()
     node.scrub()
-    assert node.damage() == [(2, 4)]
-    assert bytes(node.producer.fetch(0).records) == content
     node.replica.log.delete_before(4)
     assert node.damage() == []
 

@@ -13,13 +13,10 @@ from support.generators.logs import numbered
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica
 from logctl.engine.broker.tiering import metadata_reader
 from logctl.engine.broker.tiering.continuation import LogContinuation
-from logctl.engine.broker.tiering.local_copy import LocalCopy
-from logctl.engine.broker.tiering.segment_check import SegmentCheck
 from logctl.engine.log.log import REPLICATION
 from logctl.engine.log.scrub import Suspicion
 from logctl.tier.names import TierTask
 from logctl.tier.objects import INDEXES, LOG, MANIFEST
-from logctl.tier.store import ObjectMissing
 from logctl.wire import errors
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 from logctl.wire.messages.repair_remote_segment import RepairRemoteSegmentRequest
@@ -232,13 +229,16 @@ def test_a_requested_repair_takes_batches_from_segments_with_other_boundaries(no
     assert node.store.content == sound
 
 
-def test_a_follower_uploads_nothing_to_a_store_without_its_partition(node):
+@pytest.mark.parametrize("keeps_segments", [False, True])
+def test_a_store_without_the_clusters_object_is_used_only_if_it_has_the_segments(node, keeps_segments):
     node.write(4)
-    node.store.content.clear()
-    check = SegmentCheck(node.store, LocalCopy(node.log(), segments(node)[0]), trusts_store=False, is_thorough=False)
-    with pytest.raises(ObjectMissing):
-        check.run(lambda size_bytes: None)
-    assert node.store.content == {}
+    saved = dict(node.store.content)
+    node.store.identities.clear()
+    node.store.content = dict(saved) if keeps_segments else {}
+    node.write(3)
+    node.run(INTERVAL_MS)
+    assert (repair(node, 0) == errors.NONE) == keeps_segments
+    assert (len(node.store.identities), len(node.store.named())) == ((1, 2) if keeps_segments else (0, 0))
 
 
 def test_a_repair_that_ends_after_the_deletion_of_its_topic_leaves_nothing(node):
