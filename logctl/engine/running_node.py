@@ -40,6 +40,7 @@ from logctl.engine.storage.job_threads import JobThreads
 
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.directory_watch import Probed, Reopenings
+    from logctl.engine.controller.image import Image
     from logctl.engine.listeners.secured_listener import SecuredListener
     from logctl.engine.log.disk import Disk
     from logctl.engine.monitoring.node_monitor import NodeMonitor
@@ -196,6 +197,7 @@ class RunningNode:
     def _watch_listeners(self, secured: dict[str, SecuredListener]) -> None:
         """Load certificates and settings of listeners anew when they have changed."""
         from logctl.engine.listeners.reload import ListenerReload
+        from logctl.engine.listeners.secured_connection import SecuredConnection
 
         reload = ListenerReload(self.settings, secured, self._log_event, lambda: not self._parts.broker.is_alone)
         self._parts.broker.check_listeners = reload.check
@@ -205,8 +207,21 @@ class RunningNode:
         self.settings.unfit.clear()  # reported once they are known to be committed
         reload.check_start()
 
+        def end_removed_logins() -> None:
+            for connection in list(self._server.connections.values()):
+                if isinstance(connection, SecuredConnection):
+                    connection.end_removed_login()
+
+        def image_changed(old: Image, new: Image, records: object) -> None:
+            if old.kept is not new.kept:  # after this tick, which answers the request that has removed the credential
+                self._loop.call_soon(end_removed_logins)
+
         def look() -> None:
-            if reload.look() and self._access is not None:
+            before = dict(secured)
+            is_reloaded = reload.look()
+            if secured != before:
+                self._loop.call_soon(end_removed_logins)
+            if is_reloaded and self._access is not None:
                 try:
                     self._access.load()
                 except UsageError as error:
@@ -222,6 +237,7 @@ class RunningNode:
             reload.checks_certificates = True
 
         self._parts.settings_listeners.append(settings_changed)
+        self._parts.metadata.listeners.append(image_changed)
         look_again()
 
     def _for_clients(self, bound: list[ListenerAddress]) -> list[str]:

@@ -71,7 +71,10 @@ def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             "more-user-leftovers", f"ACLs, quotas or tokens also name the users {join_names(rest)}", users=rest
         )
     if deleted:
-        yield note("connections-stay", "open connections of a deleted user keep working until they log in again")
+        message = (
+            "logctl's nodes close the user's connections, and other brokers after connections.max.reauth.ms, if set"
+        )
+        yield note("connections-stay", message)
         yield from (
             unknown(f"{noun} of a deleted user stay, and cannot be listed: {why}") for noun, why in doubts.items()
         )

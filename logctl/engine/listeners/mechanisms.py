@@ -37,7 +37,8 @@ class ListenerMechanisms:
         self._session_max_ms = {name: own.of_file(name).integer("connections.max.reauth.ms") for name in own.mechanisms}
         self._salt_secret = os.urandom(32)
         self._left_out: dict[str, UsageError] = {}
-        self._acceptors: dict[str, Callable[[], ServerExchange]] = {"PLAIN": partial(PlainServer, own.plain_users())}
+        self._plain_users = own.plain_users()
+        self._acceptors: dict[str, Callable[[], ServerExchange]] = {"PLAIN": partial(PlainServer, self._plain_users)}
         for name, acceptor in (("GSSAPI", _kerberos), ("OAUTHBEARER", self._oauth)):
             try:
                 if name in own.mechanisms:
@@ -52,6 +53,16 @@ class ListenerMechanisms:
         """For a new connection."""
         offered = {name: self._acceptors.get(name) or partial(self._scram, broker, name) for name in self._names}
         return LoginRules(offered, self._session_max_ms)
+
+    def has_credential(self, broker: Broker, mechanism: str, login: Authenticated) -> bool:
+        """Return whether the credential of an earlier login is still there. A token whose lifetime was shortened counts
+        as removed. The users of OAuth and Kerberos are unknown to the node."""
+        if login.token_id:
+            token = delegation_tokens.token_by_id(broker.image, login.token_id)
+            return token is not None and token.expiration_timestamp >= (login.expires_ms or 0)
+        if (number := scram_credentials.MECHANISMS.get(mechanism)) is not None:
+            return scram_credentials.credential(broker.image, login.user, number) is not None
+        return mechanism != "PLAIN" or login.user in self._plain_users
 
     def refresh(self) -> list[str]:
         """Read the provider's keys again if that is due. Returns what is wrong at present, for the node's log."""
@@ -118,7 +129,7 @@ def _scram_credential(broker: Broker, mechanism: int, name: str, is_token: bool)
     token, key = delegation_tokens.token_by_id(broker.image, name), broker.metadata.rules.tokens.secret_key
     if token is None or not key or token.owner == NODE_PRINCIPAL:
         return None
-    owner = Authenticated(token.owner.partition(":")[2], token.expiration_timestamp, by_token=True)
+    owner = Authenticated(token.owner.partition(":")[2], token.expiration_timestamp, name)
     return _credential(_salted_token(delegation_tokens.hmac_of(key, name), mechanism), owner)
 
 

@@ -7,7 +7,8 @@ SaslHandshake and SaslAuthenticate are decoded, and only small requests. Both mu
 The principal is the user who has logged in, or what the listener's rules make of the client certificate.
 
 A failed login is answered after a delay, and the connection closed. A session with an end (KIP-368) is not cut off at
-that moment: the next request that does not renew it closes the connection.
+that moment: the next request that does not renew it closes the connection. A session whose credential is removed ends
+at once.
 """
 
 from __future__ import annotations
@@ -159,9 +160,18 @@ class SecuredConnection(Connection):
 
     def _begin_session(self, login: LoginSession) -> None:
         self._stop_timer()
+        self.server.loop.call_soon(self.end_removed_login)  # the credential was read at the login's first message
         if login.ends_ms is not None:
             delay_ms = login.ends_ms - self.server.now_ms
             self._timer = self.server.loop.call_later(delay_ms / 1000, self.forget_paths)
+
+    def end_removed_login(self) -> None:
+        """Close the connection if the credential of its login is gone."""
+        login, mechanisms = self.peer.login, self.server.secured[self._listener.name].mechanisms
+        if login is None or login.credential is None or mechanisms is None:
+            return
+        if not mechanisms.has_credential(self.server.broker, login.mechanism, login.credential):
+            self.cut(f"has logged in as {login.user} with a credential that was removed")
 
     def place(self, request: Request[Any], answer: Any) -> None:
         """Hold back the answer to a failed login."""

@@ -21,11 +21,11 @@ class LoginFailed(Exception):
 
 
 class Authenticated(NamedTuple):
-    """The result of a login. `expires_ms`: the end of its credential. `by_token`: that is a delegation token."""
+    """The result of a login. `expires_ms`: the end of its credential. `token_id`: that of a delegation token."""
 
     user: str
     expires_ms: int | None = None
-    by_token: bool = False
+    token_id: str = ""
 
 
 class ServerExchange(Protocol):
@@ -52,13 +52,18 @@ class LoginSession:
         self.rules = rules
         self.user: str | None = None
         """The user who has logged in."""
-        self.by_token = False
+        self.credential: Authenticated | None = None
+        """The result of the last login."""
         self.failure = ""
         """Why the last login was refused."""
         self.ends_ms: int | None = None
         """When the client must have logged in again."""
-        self._mechanism = ""
+        self.mechanism = ""
         self._exchange: ServerExchange | None = None
+
+    @property
+    def by_token(self) -> bool:
+        return self.credential is not None and bool(self.credential.token_id)
 
     @property
     def failed(self) -> bool:
@@ -78,10 +83,10 @@ class LoginSession:
         if mechanism not in self.rules.mechanisms:
             self.failure = "the listener does not offer the requested SASL mechanism"
             return False
-        if self.user is not None and mechanism != self._mechanism:
+        if self.user is not None and mechanism != self.mechanism:
             self.failure = "re-authentication must use the mechanism of the connection's first login"
             return False
-        self._mechanism = mechanism
+        self.mechanism = mechanism
         self._exchange = self.rules.mechanisms[mechanism]()
         return True
 
@@ -98,7 +103,7 @@ class LoginSession:
         try:
             answer = exchange.respond(token, now_ms + wall_ahead_ms)
         except ValueError:
-            raise self._refused(f"invalid credentials with SASL mechanism {self._mechanism}") from None
+            raise self._refused(f"invalid credentials with SASL mechanism {self.mechanism}") from None
         except LoginFailed as failure:
             raise self._refused(str(failure)) from None
         if exchange.result is not None:
@@ -111,8 +116,8 @@ class LoginSession:
         expires_ms = None if result.expires_ms is None else result.expires_ms - wall_ahead_ms
         if expires_ms is not None and expires_ms <= now_ms:
             raise self._refused("the token used for the SASL login has expired")
-        self.user, self.by_token, self._exchange = result.user, result.by_token, None
-        session_max_ms = self.rules.session_max_ms.get(self._mechanism, 0)
+        self.user, self.credential, self._exchange = result.user, result, None
+        session_max_ms = self.rules.session_max_ms.get(self.mechanism, 0)
         latest_ms = now_ms + session_max_ms if session_max_ms > 0 else None
         self.ends_ms = min((end for end in (latest_ms, expires_ms) if end is not None), default=None)
 
