@@ -1,4 +1,4 @@
-"""Tells a copy of a data folder from its original, and gives the copy a cluster id of its own.
+"""Recognizes a copy of a data folder, and gives the copy a cluster id of its own where the operator asks for that.
 
     DATA/location.json    the path and the cluster id of the folder's last start, and a copy's former cluster id
 
@@ -19,11 +19,13 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 from logctl.common.node_description import DESCRIPTION
 from logctl.common.reserve_file import write_with_reserve
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY, read_document
+from logctl.local.start_flags import StartFlags, choose, has_used_store, store_in
+from logctl.local.start_options import load
 
 _LOCATION: Final = "location.json"
 _LAYOUTS: Final = ("nodes.json", f"{APACHE_FOLDER}/{APACHE_MEMORY}")
@@ -40,10 +42,7 @@ class FolderCopy(NamedTuple):
 
     @property
     def text(self) -> str:
-        return (
-            f"{self.folder} is a copy of {self.original}, and becomes another cluster with the id {self.cluster_id}; "
-            "a copy keeps the id if its original is renamed or removed before the copy's first start"
-        )
+        return f"{self.folder} is a copy of {self.original}, and becomes another cluster with the id {self.cluster_id}"
 
     def separate(self) -> None:
         """Store the new cluster id. Raises OperationFailed."""
@@ -77,6 +76,29 @@ def as_copy(folder: Path, *, gets_new_ports: bool = False) -> FolderCopy | None:
         if is_other and cluster_id_of(other) == cluster_id and _is_at_own_path(other):
             return FolderCopy(folder, other, _new_id(folder, cluster_id))
     return None
+
+
+def refuse_unsafe_copy(folder: Path, flags: StartFlags) -> None:
+    """Raise Declined for a copy without --as-copy, and for a present or former copy that would use the tiered storage
+    of its original. Each of the two clusters would delete segments that the other still needs."""
+    copy, former_id = as_copy(folder), _former_id(folder)
+    others = (one for one in known_folders.remembered() if former_id and cluster_id_of(one) == former_id)
+    if (original := copy.original if copy else next(others, None)) is None:
+        return
+    store = store_in(choose(folder, flags).options.of(1))
+    shares_store = store and store == store_in(load(original).of(1)) and has_used_store(folder, load(folder))
+    own_store = f"copy the content of {store} to a new store, and add `--tier NEW --change-tier`"
+    if copy and not flags.as_copy:
+        command = f"`logctl up{local_nodes.data_flag(folder)} --as-copy`" + (f" ({own_store})" if shares_store else "")
+        raise Declined(
+            f"{folder} is a copy of {original}, and has the same cluster id",
+            f"to run the copy as another cluster, use {command}; to replace the original, rename {original} first",
+        )
+    if shares_store:
+        raise Declined(
+            f"{folder} is a copy of {original}, and would delete that cluster's records in the tiered storage {store}",
+            own_store,
+        )
 
 
 def ports_of_copies(cluster_id: str | None, addresses: Iterable[tuple[str, int]]) -> set[int]:

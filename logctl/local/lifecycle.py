@@ -79,6 +79,7 @@ def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady
     _refuse_lost_nodes(folder, flags.node_id)
     if unmounted := volumes.check_volumes(folder, yes=flags.yes):
         reporter.warn(unmounted)
+    folder_copies.refuse_unsafe_copy(folder, flags)
     if copy := folder_copies.as_copy(folder):
         copy.separate()
         reporter.note(copy.text)

@@ -36,6 +36,7 @@ class StartFlags(NamedTuple):
     heap: str | None = None
     change_tier: bool = False
     """The store of tiered storage may be replaced or removed."""
+    as_copy: bool = False
     check_store: bool = False
     """--tier was given."""
     engine: str | None = None
@@ -206,7 +207,7 @@ def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:
 def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) -> None:
     """Raises Declined if the nodes would lose the store that they may have uploaded to."""
     old, new = store_in(before.of(1)), store_in(after.of(1))
-    if old is None or old == new or not _has_used_store(folder, before):
+    if old is None or old == new or not has_used_store(folder, before):
         return
     if new is None:
         change = "if the nodes start without tiered storage"
@@ -235,7 +236,7 @@ def store_in(settings: Mapping[str, str]) -> str | None:
     return url and parse_url(url).text
 
 
-def _has_used_store(folder: Path, options: StartOptions) -> bool:
+def has_used_store(folder: Path, options: StartOptions) -> bool:
     """The topic of remote metadata is created with the first tiered topic. Log directories elsewhere are assumed to
     hold it."""
     if any({"log.dirs", "log.dir"} & own.keys() for own in (options.settings, *options.of_nodes.values())):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.system.private_folders import make_log_directory
-from logctl.local import start_options
+from logctl.local import folder_copies, start_options
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags, choose, given_settings, store_in
 from logctl.tier.names import SECRET_SETTINGS, SWITCH_SETTING, URL_SETTING
@@ -46,6 +46,7 @@ def prepare_store(folder: Path | None, flags: StartFlags, reporter: Reporter, *,
     if not flags.check_store:
         return
     from logctl.engine.config.config_providers import resolved
+    from logctl.tier.identity import claim
     from logctl.tier.location import open_store
     from logctl.tier.probe import probe
     from logctl.tier.store_url import parse_url
@@ -62,6 +63,10 @@ def prepare_store(folder: Path | None, flags: StartFlags, reporter: Reporter, *,
     if parsed.scheme == "file":
         _make_store_folder(Path(parsed.path), folder)
     probe(store)
+    if folder is not None and flags.change_tier:
+        copy = folder_copies.as_copy(folder)
+        if cluster_id := copy.cluster_id if copy else folder_copies.cluster_id_of(folder):
+            claim(store, cluster_id)
     reporter.note(f"tiered storage uses {store.url}; turn it on for a topic with `logctl tier enable TOPIC`")
     if folder is None:
         reporter.note(

@@ -60,7 +60,8 @@ def _refuse_copy(session: Session, folder: Path, cluster_id: str) -> None:
     if copy := folder_copies.as_copy(folder):
         raise UsageError(
             f"{folder} is a copy of {copy.original}, and holds no node of the connected cluster",
-            f"give the original folder with --data, or start the copy with `logctl up{local_nodes.data_flag(folder)}`",
+            f"give the original folder with --data, or start the copy with `logctl up{local_nodes.data_flag(folder)} "
+            "--as-copy`",
         )
     addresses = [(address.host, address.port) for address in session.cluster.client.bootstrap]
     if folder_copies.ports_of_copies(cluster_id, addresses).intersection(known_folders.ports_of(folder)):

@@ -24,8 +24,8 @@ _PARTITION: Final = re.compile(r".+-\d+")
 
 
 def default_log_dir(root: Path, fallback: str, metadata_dir: str) -> Path:
-    """Return the image's folder that has data, or else the first on a mounted volume, or else `fallback`. Raises
-    UsageError if several folders have data."""
+    """Return the image's folder that has data, or else the first on a mounted volume, or else the volume that the
+    image declares. `fallback` is for a user who cannot write there. Raises UsageError if several folders have data."""
     folders = {name: root / name[1:] for name in (fallback, *_DATA_VOLUMES, SINGLE_NODE_FOLDER, BROKER_FOLDER)}
     used = [path for path in folders.values() if has_data(path)]
     used = [path for path in used if path != Path(metadata_dir)] or used
@@ -38,7 +38,8 @@ def default_log_dir(root: Path, fallback: str, metadata_dir: str) -> Path:
         )
     mount_points = _mount_points(root / "proc/self/mountinfo")
     mounted = [path for name, path in folders.items() if any(map(Path(name).is_relative_to, mount_points))]
-    return (*used, *mounted, folders[fallback])[0]
+    declared = [folders[_DATA_VOLUMES[0]]] if os.access(folders[_DATA_VOLUMES[0]], os.W_OK) else []
+    return (*used, *mounted, *declared, folders[fallback])[0]
 
 
 def has_data(folder: Path) -> bool:

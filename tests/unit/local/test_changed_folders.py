@@ -82,10 +82,13 @@ def test_a_start_without_its_volume_needs_yes(folder, start, monkeypatch):
     start(folder, yes=True)
 
 
-def test_a_start_gives_a_copy_another_cluster_id(folder, start):
+def test_a_copy_starts_only_on_request_and_with_another_cluster_id(folder, start):
     copy = shutil.copytree(folder, folder.with_name("copy"))
     start(folder)
-    start(copy)
+    with pytest.raises(Declined):
+        start(copy)
+    assert cluster_id_of(copy) == "first"
+    start(copy, as_copy=True)
     assert cluster_id_of(folder) == "first" != cluster_id_of(copy)
 
 

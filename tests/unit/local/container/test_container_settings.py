@@ -258,6 +258,11 @@ def test_existing_data_comes_before_an_empty_volume_and_a_second_folder_is_refus
     assert checked(tmp_path, KAFKA_METADATA_LOG_DIR=volume).log_dirs == [f"{tmp_path}/tmp/kraft-combined-logs"]
 
 
+def test_a_new_node_uses_the_volume_that_the_image_declares(tmp_path):
+    (volume := tmp_path / "var/lib/kafka/data").mkdir(parents=True)
+    assert checked(tmp_path).log_dirs == [str(volume)]
+
+
 def test_the_data_of_a_zookeeper_cluster_is_refused(tmp_path: Path) -> None:
     file = mount(tmp_path, "/var/lib/kafka/data/meta.properties", "version=0\nbroker.id=1\ncluster.id=a")
     assert "cluster with ZooKeeper" in refusal(tmp_path, KAFKA_ZOOKEEPER_CONNECT="a:2181")
