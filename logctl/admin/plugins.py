@@ -142,6 +142,16 @@ class QueryField(NamedTuple):
     """The module with the `QueryReader`."""
 
 
+class ServiceRight(NamedTuple):
+    """ACLs of a service's user in a secured data folder. `operations`: separated by blanks."""
+
+    operations: str
+    resource_type: str
+    name: str
+    pattern_type: str = "literal"
+    permission: str = "allow"
+
+
 class Plugin(NamedTuple):
     """What one service adds to the suite."""
 
@@ -172,8 +182,12 @@ class Plugin(NamedTuple):
     """The module with the service's `ServiceMetrics` for `logctl metrics setup`."""
     deletion_backup: str = ""
     """The module with the `DeletionBackup`."""
+    replaced_topics: str = ""
+    """The module with the `ReplacedTopicsHook`."""
     restore_ends: str = ""
     """The module with the `RestoreEnds`."""
+    user_rights: Mapping[str, tuple[ServiceRight, ...]] = MappingProxyType({})
+    """By the kind of local service, the first ACLs of its user (`nodes/service_users.py`)."""
     restoring_actions: tuple[str, ...] = ()
     """The actions that create a topic from saved records."""
 

@@ -44,10 +44,12 @@ def run_command(
       logctl service flink run --detach --heap 4g -c parallelism.default=2
     """
     from logctl.cli.local.terminal import TERMINAL
+    from logctl.cli.service.port_logins import refuse_flink
     from logctl.local.jvm.install import install_flink
     from logctl.services.sql.server.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
 
     check_heap(heap)
+    refuse_flink(call)
     given = parse_flink_settings(settings or ())
     setup = FlinkSetup(install_flink(TERMINAL).jars, port, heap, slots, given)
     return lambda service: run_flink(service, setup)

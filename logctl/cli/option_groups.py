@@ -39,7 +39,7 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
     "up": (
         OptionGroup("Security", "secure service-logins insecure"),
         _APACHE,
-        OptionGroup("More", "unset log-format until-eof tier change-tier metrics-port confirm", True),
+        OptionGroup("More", "unset log-format until-eof tier change-tier as-copy metrics-port confirm", True),
     ),
     "reassign plan": _MOVES,
     "reassign execute": _MOVES,

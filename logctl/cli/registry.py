@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from logctl.cli.service.run_command import Host, Insecure, Port, ServiceCall, service_command
+from logctl.cli.service.run_command import Host, Port, ServiceCall, service_command
 from logctl.cli.shell.command import add_group
 from logctl.cli.shell.output import Format
 from logctl.common.durations import parse_timeout_s
@@ -138,7 +138,6 @@ def run_command(
     https_password: _KeyPassword = None,
     https_ca: _Authority = None,
     https_client_auth: _ClientAuth = False,
-    insecure: Insecure = False,
     dry_run: _DryRun = False,
     form: _Output = None,
 ) -> ServiceMain:
@@ -153,19 +152,19 @@ def run_command(
       logctl service registry run --dry-run
       logctl service registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
+    from logctl.cli.service.port_logins import api_passwords
     from logctl.services.registry.model.packages import require_registry_packages
     from logctl.services.registry.server.protection import HttpsOptions, tls_contexts
     from logctl.services.runtime.listening import check_exposure
-    from logctl.services.runtime.login_options import read_passwords
 
     require_registry_packages()
     store = _store_settings(topic, group, unrelated_groups or [], session_timeout, compatibility)
     if form is not None and not dry_run:
         raise UsageError("--output requires --dry-run")
     is_secured = https_cert is not None and (bool(logins) or https_client_auth)
-    check_exposure(host, is_secured=is_secured, insecure=insecure, how_to_secure="give --https-cert and --login")
+    check_exposure(host, is_secured=is_secured, insecure=call.insecure, how_to_secure="give --https-cert and --login")
     url = _checked_url(advertised_url, has_tls=https_cert is not None)
-    passwords = read_passwords(logins or [], call.ask)
+    passwords = api_passwords(call, "registry", logins or (), has_other_login=https_client_auth or dry_run)
     tls = tls_contexts(HttpsOptions(https_cert, https_key, https_password, https_ca, https_client_auth), call.ask)
     if dry_run:
         raise typer.Exit(_check_topic(call, store, form or Format.TABLE))

@@ -1,6 +1,6 @@
-"""The logins that the services of a secured data folder require after `logctl up --service-logins`.
+"""The logins that the services of a secured data folder require.
 
-DATA/logins/             only its owner may enter it; while it exists, the folder's services require logins
+DATA/logins/             only its owner may enter it
   KIND.password          the password for a kind of service; `metrics` is for all metrics endpoints, also of the nodes
   KIND.login             USER:PASSWORD, to which the folder's context refers
   registry.properties    the registry's URL and login as client properties, for applications

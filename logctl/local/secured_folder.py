@@ -2,6 +2,7 @@
 
 DATA/tls/                    an authority, and the certificate of the folder's nodes (`logctl tls list`)
 DATA/tls/admin.properties    client properties of the first user, as --command-config and Apache's tools take them
+DATA/tls/logctl-KIND.properties    those of a service's user
 """
 
 from __future__ import annotations
@@ -16,6 +17,8 @@ from logctl.security.secrets import Secret
 
 TLS_FOLDER: Final = "tls"
 ADMIN: Final = "admin"
+APACHE_SETTINGS: Final = {"connections.max.reauth.ms": "600000"}
+"""Apache Kafka keeps the sessions of a removed credential until their clients must log in again."""
 _LISTENERS: Final = "listener.security.protocol.map"
 
 
@@ -30,6 +33,11 @@ def login_properties(folder: Path, user: str) -> Path:
 def is_secured(folder: Path) -> bool:
     """Its nodes were started so. A first start that has failed leaves the files, but no settings."""
     return admin_properties(folder).exists() and _LISTENERS in load(folder).settings
+
+
+def requires_logins(folder: Path) -> bool:
+    """Return whether the folder is secured, and its nodes admit no client without a login."""
+    return is_secured(folder) and load(folder).settings.get("ssl.mode", "require") == "require"
 
 
 def make_private(folder: Path) -> None:

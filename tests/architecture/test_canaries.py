@@ -79,6 +79,8 @@ class Command(NamedTuple):
     def _with_options(self, given: list[str]) -> list[str]:
         if "--detach" in given and "--systemd-unit" in self.options:
             given += ["--timeout", "120s"]  # a new process logs in, and then fails by itself
+        if "--systemd-unit" in self.options and "--insecure" not in given:
+            given += ["--insecure"]  # or a service is refused before it logs in
         for option, value in VALUES.items():
             if option in self.options and option not in given and not (option == "--yes" and "-y" in self.options):
                 given += [option] if value is None else [option, value]

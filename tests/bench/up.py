@@ -24,7 +24,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--secure", action="store_true", help="a secured folder, whose services require logins")
     options = parser.parse_args()
-    flags = ["--secure", "--service-logins"] if options.secure else []
+    flags = ["--secure"] if options.secure else []
     times_s = [start_s(flags) for _ in range(options.rounds + 1)][1:]
     median_s = statistics.median(times_s)
     print(

@@ -479,8 +479,13 @@ def install(
         Argument("Kafka's installation folder, for nodes that run Apache Kafka (`engine: apache`).", "DIR"),
     ] = None,
     secure: Annotated[
-        bool, Argument("Install a new cluster with TLS, SCRAM logins and ACLs. Nodes added later are secured too.")
-    ] = False,
+        bool | None,
+        Argument(
+            "Install a new cluster with TLS, SCRAM logins and ACLs; nodes added later are secured too. Default: on if "
+            "other machines could otherwise connect without a login.",
+            option="--secure/--insecure",
+        ),
+    ] = None,
     ca: Annotated[
         str | None,
         Argument(

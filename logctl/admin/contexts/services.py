@@ -7,7 +7,7 @@ The address comes from the first of these that names one; several URLs are separ
 
 A login (password or client certificate) is sent only to the URLs of its own source. That of a context never goes to an
 address that the context does not name; that of a --command-config file without a URL, or of -X, goes to any. Where
-none applies, a running service of `logctl up --service-logins` gets the login that its data folder stores.
+none applies, a running service of `logctl up --secure` gets the login that its data folder stores.
 
 Requests take the route of the context, except those to a service of this machine that the context does not name.
 """

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.local import local_nodes, start_options
-from logctl.local.secured_folder import ADMIN, admin_properties, is_secured, login_properties, make_private
+from logctl.local import local_nodes
+from logctl.local.secured_folder import ADMIN, admin_properties, login_properties, make_private, requires_logins
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
@@ -133,7 +133,7 @@ def move_contexts(folder: Path, former: Path) -> None:
 def required_context(folder: Path) -> str | None:
     """Return the name of a context with the first user's login, if the folder's nodes admit no client without a login.
     The current context comes first. Raises UsageError."""
-    if not is_secured(folder) or start_options.load(folder).settings.get("ssl.mode", "require") != "require":
+    if not requires_logins(folder):
         return None
     from logctl.admin.contexts.contexts import load
 

@@ -17,6 +17,7 @@ from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.inventory_fields import refuse_secret
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.listening import has_listening_server
+from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.overridden_settings import RunningSettings, overrides
 from logctl.admin.nodes.shared_settings import SHARED_NAMES, inherited_settings
 from logctl.admin.nodes.voters import tolerance
@@ -60,10 +61,11 @@ from logctl.local.secured_folder import ADMIN
 from logctl.security.node_principal import NODE_PRINCIPAL
 
 _VOTE_CHECK_S: Final = 3.0
+_BOTH_ROLES: Final = ("broker", "controller")
 
 
 class InstallRequest(NamedTuple):
-    """The operator's arguments. `ca`: a folder with ca.pem and ca.key."""
+    """The operator's arguments. `ca`: a folder with ca.pem and ca.key. `secure`: False for --insecure."""
 
     nodes: tuple[str, ...]
     executable: str | None = None
@@ -71,7 +73,7 @@ class InstallRequest(NamedTuple):
     run_as: str | None = None
     kafka_home: str | None = None
     unset: tuple[str, ...] = ()
-    secure: bool = False
+    secure: bool | None = None
     ca: str | None = None
     may_restart: bool = True
 
@@ -179,8 +181,9 @@ class _Site:
         self._new = [host.name for host in chosen if self._found.machines[host.name].is_new]
         own_ca = None if request.ca is None else os.path.abspath(os.path.expanduser(request.ca))
         self.security = SiteSecurity(str(session.expected_cluster_id), own_ca)
-        self._is_secured = self._decide_security()
+        self._refuse_securing_in_one_step()
         self._membership = self._find_membership()
+        self._is_secured = self._decide_security()
         if own_ca is not None or any(map(self._needs_certificate, chosen)):
             self._check_authority()
 
@@ -203,15 +206,41 @@ class _Site:
 
     # -- security ------------------------------------------------------------------------------------------------------
 
-    def _decide_security(self) -> bool:
-        installed, is_asked = self._found.installed(), self._request.secure or self._request.ca is not None
-        if is_asked and (others := [name for name, settings in installed.items() if not is_secured(settings)]):
+    @property
+    def _is_asked_to_secure(self) -> bool:
+        return bool(self._request.secure) or self._request.ca is not None
+
+    def _refuse_securing_in_one_step(self) -> None:
+        others = [name for name, settings in self._found.installed().items() if not is_secured(settings)]
+        if self._is_asked_to_secure and others:
             raise UsageError(
                 f"--secure needs a new cluster: {others[0]} was installed without --secure, so securing it in one step "
                 "would disconnect its clients and the other nodes",
                 "secure the cluster in stages: see 'Secure a running cluster' in docs/guides/security.md",
             )
-        return any(map(is_secured, installed.values())) if installed else is_asked or self.security.exists
+
+    def _decide_security(self) -> bool:
+        """Return whether new nodes are secured: as the installed nodes are, or else as the options say. Without an
+        option, a new cluster is secured if other machines could otherwise connect without a login."""
+        if installed := self._found.installed():
+            return any(map(is_secured, installed.values()))
+        if self._is_asked_to_secure or self._request.secure is False:
+            return self._is_asked_to_secure
+        is_formatted = any(machine.cluster_id for machine in self._found.machines.values())
+        is_new = self._membership is not None and self._membership.is_new and not is_formatted
+        unsecured = (new_settings(host, host.roles or _BOTH_ROLES, self._given, secure=False) for host in self._chosen)
+        return self.security.exists or (is_new and any(map(open_listeners, unsecured)))
+
+    def _opened_listeners(self, nodes: Sequence[PlannedNode]) -> Iterator[Consequence]:
+        """Yield the harm of each node that gives the installed cluster its first listener for other machines without
+        a login."""
+        installed = self._found.installed().values()
+        if self._request.secure is False or not installed or any(map(open_listeners, installed)):
+            return
+        for node in nodes:
+            if opened := open_listeners(node.settings):
+                message = f"other machines could use {node.host.name} without a login at {', '.join(opened)}"
+                yield warning("listener-opened", message, "require a login there", machine=node.host.name)
 
     def _needs_certificate(self, host: RemoteHost) -> bool:
         machine = self._found.machines[host.name]
@@ -237,11 +266,13 @@ class _Site:
     def _check_protection(self, host: RemoteHost, settings: Settings) -> None:
         """Refuse a new node that lacks a protection that the cluster has."""
         missing, installed = missing_protections(settings), self._found.installed()
+        is_default = self._is_secured and not (installed or self._is_asked_to_secure)
+        otherwise = "; or add --insecure to install the cluster with only its stated settings" if is_default else ""
         if self._is_secured and not is_secured(settings):
             raise UsageError(
                 f"the cluster is secured by `node install --secure`, but the settings of {host.name} "
                 "override the keystore or the principal mapping rules that --secure sets",
-                "remove ssl.keystore.location and the principal mapping rules from the node's settings",
+                "remove ssl.keystore.location and the principal mapping rules from the node's settings" + otherwise,
             )
         if self._is_secured:
             lacking = set()
@@ -253,7 +284,7 @@ class _Site:
         if weaker := {kind: names for kind, names in missing.items() if kind not in lacking}:
             raise UsageError(
                 f"the cluster is secured, but {host.name} would have {missing_text(weaker)} after the installation",
-                "correct the node's `settings` in the inventory, or the file given with --config",
+                "correct the node's `settings` in the inventory, or the file given with --config" + otherwise,
             )
 
     # -- the quorum ----------------------------------------------------------------------------------------------------
@@ -454,6 +485,7 @@ class _Site:
         mistakes = (error for node in nodes for error in setting_mistakes(node.host, node.machine, self._given, source))
         return distinct(
             (
+                *self._opened_listeners(nodes),
                 *(warning("node-setting-doubtful", mistake_text(mistake)) for mistake in mistakes),
                 *(warning("inventory-differs", text) for text in self._inventory_warnings()),
                 *(warning("node-setting-overridden", text) for text in self._override_warnings(nodes)),

@@ -15,7 +15,7 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.remote.node_files import KEYSTORE_SUFFIX, data_directories, places_of
 from logctl.common.errors import UsageError
-from logctl.local.secured_folder import secured_settings
+from logctl.local.secured_folder import APACHE_SETTINGS, secured_settings
 from logctl.security.exposure import protocols_of, requires_login
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE
@@ -170,6 +170,7 @@ def _secured(host: RemoteHost) -> dict[str, str]:
     settings = secured_settings(Path(host.home), "SASL_SSL")
     del settings[_PROTOCOL_MAP]
     stores = {"ssl.keystore.location": places.keystore, "ssl.truststore.location": places.truststore}
+    settings |= APACHE_SETTINGS if host.engine == "apache" else {}
     return settings | stores | {"ssl.keystore.type": "PEM", "ssl.truststore.type": "PEM"}
 
 

@@ -304,7 +304,7 @@ class NodeCommands(Commands):
         unset: Names = OMITTED,
         run_as: str | None = None,
         kafka_home: File | None = None,
-        secure: bool = False,
+        secure: bool | None = None,
         ca: File | None = None,
     ) -> Plan:
         """Install a node on remote machines over SSH, and start the node as a systemd service.
@@ -321,7 +321,8 @@ class NodeCommands(Commands):
             run_as: System user that runs the node's systemd service; created if missing. Default: unchanged, or
                 'logctl' for a new node.
             kafka_home: Kafka's installation folder, for nodes that run Apache Kafka (`engine: apache`).
-            secure: Install a new cluster with TLS, SCRAM logins and ACLs. Nodes added later are secured too.
+            secure: Install a new cluster with TLS, SCRAM logins and ACLs; nodes added later are secured too. Default:
+                on if other machines could otherwise connect without a login.
             ca: Set up TLS, logins and ACLs (implies --secure) with the existing CA in this folder: ca.pem and ca.key.
         """
         return self._change("node install", locals())

@@ -10,7 +10,7 @@ import typer
 
 from logctl.cli.connect import plugin
 from logctl.cli.connect.plugin import PluginFolder
-from logctl.cli.service.run_command import Insecure, ServiceCall, check_heap, service_command
+from logctl.cli.service.run_command import ServiceCall, check_heap, service_command
 from logctl.cli.shell.command import add_group
 from logctl.cli.shell.output import warn
 from logctl.common.errors import UsageError
@@ -84,7 +84,6 @@ def run_command(
     call: ServiceCall,
     host: _Host = None,
     port: _Port = None,
-    insecure: Insecure = False,
     logins: _Logins = None,
     registry_config: _RegistryConfig = None,
     settings: _Settings = None,
@@ -108,23 +107,26 @@ def run_command(
     """
     from logctl.admin.contexts.java_properties import java_properties
     from logctl.cli.local.terminal import TERMINAL
+    from logctl.cli.service.port_logins import api_passwords, secured_folder_of
+    from logctl.local.folder_logins import registry_properties
     from logctl.local.jvm.install import jars_of
     from logctl.security.secret_sources import from_file
     from logctl.services.connect.model.masked_texts import embedded_secrets
     from logctl.services.connect.server.plugins import plugins_home
     from logctl.services.connect.server.rest_logins import with_basic_auth, with_extension
     from logctl.services.connect.server.setting_sources import read_settings
-    from logctl.services.connect.server.settings import check_bootstrap, check_listeners, with_listener
+    from logctl.services.connect.server.settings import check_bootstrap, check_listeners, has_logins, with_listener
     from logctl.services.connect.server.worker import WorkerSetup, run_worker
-    from logctl.services.runtime.login_options import read_passwords
 
     _check_jvm_options(heap, log_level, kafka_version, kafka_home)
     given = with_listener(read_settings(config, settings or (), call.ask, warn, embedded_secrets), host, port)
-    if passwords := read_passwords(logins or [], call.ask):
+    if passwords := api_passwords(call, "connect", logins or (), has_other_login=has_logins(given)):
         given = with_basic_auth(given, os.environ.get("KAFKA_OPTS", ""))
     if registry_config is not None:
         from_file(str(registry_config), "--registry-config")
-    check_listeners(given, insecure=insecure)
+    elif (folder := secured_folder_of(call)) and registry_properties(folder).exists():
+        registry_config = registry_properties(folder)
+    check_listeners(given, insecure=call.insecure)
     bootstrap = ",".join(map(str, call.connection_settings.addresses))
     check_bootstrap(given, bootstrap)
     security, home = java_properties(call.target, call.connection_settings, call.ask), plugins_home(plugins)

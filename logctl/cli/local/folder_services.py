@@ -12,7 +12,7 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -27,7 +27,7 @@ from logctl.common.system.signals import TERMINATION_SIGNALS
 from logctl.local import lifecycle, local_nodes
 from logctl.local.folder_logins import has_logins, publish_registry
 from logctl.local.metrics_ports import stored_metrics_address
-from logctl.local.secured_folder import admin_properties, is_secured
+from logctl.local.secured_folder import is_secured, login_properties
 from logctl.local.start_flags import SERVICES_FILE, StartFlags
 from logctl.local.start_plan import FOREGROUND_TIMEOUT_S
 
@@ -47,13 +47,15 @@ Wanted = dict[str, int | None]
 """Kind of service -> its port, if one was given."""
 
 
-def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secure: bool, logins: bool = False) -> None:
-    """Start the nodes, and then the services. `given`: the value of --with. `logins`: --service-logins."""
+def up_with_services(
+    folder: Path, flags: StartFlags, given: str | None, *, secure: bool, logins: bool | None, insecure: bool
+) -> None:
+    """Start the nodes, and then the services. `given`: the value of --with. `logins`: that of --service-logins."""
     from logctl.admin.nodes.local_start import bring_folder_up
 
     wanted = parse_services(_remembered(folder / SERVICES_FILE) if given is None else given)
-    if logins := logins or has_logins(folder) or service_logins.nodes_need_logins(folder, flags):
-        service_logins.check_logins(folder, wanted, secure=secure)
+    if needs_logins := service_logins.wants_logins(folder, logins, secure=secure):
+        service_logins.refuse_flink(() if insecure else wanted)
         flags = service_logins.with_logins(folder, flags)
     if given is not None:
         _forget_ended(folder, DEFAULT_PORTS.keys() - wanted.keys())
@@ -61,21 +63,22 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
         if given is not None and folder.is_dir():
             (folder / SERVICES_FILE).unlink(missing_ok=True)
         bring_folder_up(folder, flags, TERMINAL, carry_out_change, secure=secure, offer=offer_change)
-        if logins:
+        if needs_logins:
             service_logins.announce_logins(folder)
         return
     if given is None:
         note(f"services kept from the last start: {_text(wanted)}; give `--with none` to start only the nodes")
-    _prepare(wanted, logins=logins)
+    _prepare(wanted, logins=needs_logins)
 
     def start_all(timeout_s: float) -> None:
         detached = flags._replace(detach=True, timeout_s=timeout_s)
         bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure, offer=offer_change)
         # Written first: if a service fails to start, the next `logctl up` must try all services again.
         _remember(folder / SERVICES_FILE, wanted)
-        ports = _stop_services_without_logins(folder, wanted) if logins else {}
-        _start_services(folder, wanted | ports, timeout_s, free_ports=flags.port == 0)
-        if logins:
+        ports = _stop_services_without_logins(folder, wanted) if needs_logins else {}
+        options = _cluster_options(folder, wanted, timeout_s, logins=needs_logins)
+        _start_services(folder, wanted | ports, options, timeout_s, free_ports=flags.port == 0)
+        if needs_logins:
             service_logins.announce_logins(folder)
 
     if flags.detach:
@@ -188,8 +191,11 @@ def _stop_services_without_logins(folder: Path, wanted: Wanted) -> Wanted:
     return {service.kind: wanted[service.kind] or urlsplit(service.url).port for service in chosen}
 
 
-def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: bool) -> None:
-    """Start the services side by side, and report on them in order. If a service fails, those after it are stopped."""
+def _start_services(
+    folder: Path, wanted: Wanted, cluster: Mapping[str, list[str]], wait_s: float, free_ports: bool
+) -> None:
+    """Start the services side by side, and report on them in order. If a service fails, those after it are stopped.
+    `cluster`: the options with which each kind reaches the nodes."""
     from logctl.cli.service.background import starting_service
 
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
@@ -205,26 +211,23 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
             raise
         if wanted[kind] is None and (free_ports or kind in picked):
             _remember_port(folder, service)
-        _announce_access(folder, service, is_new=True)
+        _publish_registry(folder, service)
 
     with ExitStack() as stack:
         for kind, port in wanted.items():
             if "registry" in starts and _needs_registry_at_start(folder, kind):
                 finish("registry")
             metrics = _metrics_options(folder, kind)
-            cluster = _cluster_options(folder, kind, wait_s, is_running=kind in running)
             if kind in running:
                 _report_running(running[kind], port, wants_metrics=bool(metrics))
-                _announce_access(folder, running[kind], is_new=False)
+                _publish_registry(folder, running[kind])
                 continue
             if port is None:
                 usual = picked.get(kind) or DEFAULT_PORTS[kind]
                 port = 0 if free_ports or not _is_free(usual) else usual
             _forget_ended(folder, [kind])
             options = ["--state-dir", str(folder.resolve() / "sql")] if kind == "sql" else ["--port", str(port)]
-            if has_logins(folder):
-                options += service_logins.login_options(folder, kind, has_metrics=bool(metrics))
-            words = [kind, "run", *options, *metrics, *cluster]
+            words = [kind, "run", *options, *metrics, *cluster[kind]]
             starts[kind] = stack.enter_context(starting_service(words, data=folder.resolve()))
         for kind in list(starts):
             finish(kind)
@@ -248,51 +251,28 @@ def _correct_port_hint(folder: Path, wanted: Wanted, kind: str, error: LogctlErr
         )
 
 
-def _announce_access(folder: Path, service: LocalService, *, is_new: bool) -> None:
-    """Write the registry's client properties, or warn that a new service of a secured folder requires no login."""
-    if has_logins(folder):
-        if service.kind == "registry" and service.url:
-            publish_registry(folder, service.url)
-        return
-    if not (is_new and is_secured(folder) and service.url):
-        return
-    if service.kind == "metrics":
-        risk = "needs no login: any local user can read the names of topics and groups"
-    else:
-        risk = (
-            "acts as the user admin, and needs no login from users of this machine: "
-            "any local user can reach the cluster through the service"
-        )
-    effect = "refuses Flink, which has no login" if service.kind == "flink" else "adds a login"
-    warn(f"the {service.name} service {risk}; `logctl up{local_nodes.data_flag(folder)} --service-logins` {effect}")
+def _publish_registry(folder: Path, service: LocalService) -> None:
+    if has_logins(folder) and service.kind == "registry" and service.url:
+        publish_registry(folder, service.url)
 
 
-def _cluster_options(folder: Path, kind: str, wait_s: float, *, is_running: bool) -> list[str]:
-    """The options with which a service reaches the nodes. In a secured folder, the SQL service's login is set up."""
-    addresses = local_nodes.addresses_in(folder)
-    options = ["--bootstrap-server", ",".join(addresses)]
+def _cluster_options(folder: Path, kinds: Collection[str], wait_s: float, *, logins: bool) -> dict[str, list[str]]:
+    """Return the options with which each service reaches the nodes. In a secured folder, its user is set up first."""
+    options = ["--bootstrap-server", ",".join(local_nodes.addresses_in(folder))]
     if not is_secured(folder):
-        return options
-    if kind != "sql":
-        return [*options, "--command-config", str(admin_properties(folder))]
-    from logctl.admin.contexts.session import ClusterTarget, open_session
-    from logctl.admin.runner import Origin, plan_change
-    from logctl.cli.shell.change import carry_out
-    from logctl.cli.shell.change_flags import ChangeFlags
-    from logctl.services.sql.admin.service_login import ServiceLogin
-
-    login = ServiceLogin.of(folder)
-    with open_session(ClusterTarget(options[1], command_config=str(admin_properties(folder))), wait_s) as session:
-        run = plan_change(session, login, Origin("logctl up"))
-        if run.plan.steps:
-            carry_out(run, ChangeFlags(yes=True, command="logctl up"))
-        else:
-            for warning in run.plan.warnings:
-                warn(warning)
-    if is_running and not login.path.exists():
-        warn("the running SQL service keeps its former login: run `logctl service stop sql`, and repeat this command")
-    login.store(addresses)
-    return [*options, "--command-config", str(login.path)]
+        return dict.fromkeys(kinds, options)
+    for service in _services_of(folder):
+        if (
+            service.is_running
+            and service.kind in kinds
+            and not login_properties(folder, f"logctl-{service.kind}").exists()
+        ):
+            stop = f"`logctl service stop {service.name}`"
+            warn(f"service '{service.name}' keeps its former user on the cluster: run {stop}, and repeat this command")
+    return {
+        kind: [*options, "--command-config", str(path), *([] if logins and kind != "flink" else ["--insecure"])]
+        for kind, path in service_logins.create_users(folder, kinds, wait_s).items()
+    }
 
 
 def _metrics_options(folder: Path, kind: str) -> list[str]:

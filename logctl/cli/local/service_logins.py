@@ -1,4 +1,4 @@
-"""`logctl up --service-logins`: the options that make services require logins, and the check that they do."""
+"""The logins of a secured data folder's services: their users, and the check that their ports require a login."""
 
 from __future__ import annotations
 
@@ -7,47 +7,74 @@ from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from logctl.cli.service.port_logins import flink_refusal
 from logctl.cli.shell.output import note, warn
 from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 from logctl.common.metrics_listener import METRICS_USER, PASSWORD_SETTING, SETTING
 from logctl.local import folder_logins, local_nodes, start_options
 from logctl.local.folder_logins import METRICS, password_file
-from logctl.local.secured_folder import ADMIN, admin_properties, is_secured
+from logctl.local.secured_folder import admin_properties, is_secured, requires_logins
 from logctl.local.start_flags import StartFlags, given_settings
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Unresolved
     from logctl.local.services import LocalService
     from logctl.security.secrets import Secret
 
 _PROBE_TIMEOUT_S: Final = 10.0
 
 
-def check_logins(folder: Path, kinds: Collection[str], *, secure: bool) -> None:
-    """Raises UsageError for a folder or a service that cannot have logins."""
-    if not is_secured(folder) and local_nodes.nodes_in(folder) and not admin_properties(folder).exists():
+def wants_logins(folder: Path, given: bool | None, *, secure: bool) -> bool:
+    """Return whether the folder's services are to require logins. `given`: --service-logins or its negation. Raises
+    UsageError if the folder cannot have them."""
+    has_open_nodes = bool(local_nodes.nodes_in(folder)) and not admin_properties(folder).exists()
+    if given is None:
+        return requires_logins(folder) or (secure and not has_open_nodes and not is_secured(folder))
+    if given and has_open_nodes:
         raise UsageError(
             f"--service-logins needs a secured cluster, and the nodes of {folder} were started without --secure",
             f"start with --secure and a new --data folder, or secure the running nodes with {Command('node secure')}",
         )
-    if not (secure or is_secured(folder)):
+    if given and not (secure or is_secured(folder)):
         raise UsageError("--service-logins needs a secured cluster", "add --secure")
+    return given
+
+
+def refuse_flink(kinds: Collection[str]) -> None:
+    """Raise Declined if Flink is among the services of a secured folder."""
     if "flink" in kinds:
         others = ",".join(kind for kind in kinds if kind != "flink") or "none"
-        raise UsageError(
-            f"the services of {folder} must require logins (--service-logins), but Flink's SQL gateway and REST port "
-            "have no login: any local user could run code through them",
-            f"give `--with {others}`; to accept the risk, start Flink with {Command('service flink run')}",
-        )
+        raise flink_refusal(f"give `--with {others}`, or ")
 
 
-def nodes_need_logins(folder: Path, flags: StartFlags) -> bool:
-    """Whether the nodes' stored settings name the folder's metrics password, and the flags keep that setting."""
-    is_stored = start_options.load(folder).settings.get(PASSWORD_SETTING) == str(password_file(folder, METRICS))
-    return is_stored and PASSWORD_SETTING not in (
-        *flags.unset,
-        *(entry.name for entry in given_settings(flags.settings)),
-    )
+def create_users(folder: Path, kinds: Collection[str], wait_s: float) -> dict[str, Path]:
+    """Give the services of a secured folder their users, and return each kind's client properties. Raises
+    LogctlError."""
+    from logctl.admin.contexts.session import ClusterTarget, open_session
+    from logctl.admin.nodes.service_users import CreateServiceUsers, ServiceUser
+    from logctl.admin.runner import Origin, plan_change
+    from logctl.cli.shell.change import carry_out
+    from logctl.cli.shell.change_flags import ChangeFlags
+
+    users, addresses = {kind: ServiceUser.of(folder, kind) for kind in kinds}, local_nodes.addresses_in(folder)
+    changes: list[Unresolved] = [CreateServiceUsers([user for kind, user in users.items() if kind != "sql"])]
+    if "sql" in users:
+        from logctl.services.sql.admin.service_login import ServiceLogin
+
+        changes.append(ServiceLogin(users["sql"]))
+    target = ClusterTarget(",".join(addresses), command_config=str(admin_properties(folder)))
+    for change in changes:
+        with open_session(target, wait_s) as session:
+            run = plan_change(session, change, Origin("logctl up"))
+            if run.plan.steps:
+                carry_out(run, ChangeFlags(yes=True, command="logctl up"))
+            else:
+                for warning in run.plan.warnings:
+                    warn(warning)
+    for user in users.values():
+        user.store(addresses)
+    return {kind: user.path for kind, user in users.items()}
 
 
 def with_logins(folder: Path, flags: StartFlags) -> StartFlags:
@@ -55,16 +82,16 @@ def with_logins(folder: Path, flags: StartFlags) -> StartFlags:
     stored for their next start. Raises LogctlError."""
     stored, path = start_options.load(folder), str(password_file(folder, METRICS))
     given = {entry.name: entry.text for entry in given_settings(flags.settings)}
-    if PASSWORD_SETTING in flags.unset or given.get(PASSWORD_SETTING, path) != path:
+    if PASSWORD_SETTING in flags.unset:
         raise UsageError(
-            f"{PASSWORD_SETTING} cannot be changed in a data folder with --service-logins",
-            f"to change the password, run `logctl down{local_nodes.data_flag(folder)}` and edit {path}",
+            f"the metrics of a secured data folder require the login of {PASSWORD_SETTING}",
+            "to serve them without a login, add --no-service-logins to each start",
         )
     if stored.settings.get(PASSWORD_SETTING) == path and not Path(path).exists():
         note(f"{path} is missing: generating new passwords for the missing files of that folder")
     folder_logins.make_logins(folder)
     has_metrics = any(settings.get(SETTING) for settings in (given, stored.settings, *stored.of_nodes.values()))
-    if not has_metrics or stored.settings.get(PASSWORD_SETTING) == path:
+    if not has_metrics or PASSWORD_SETTING in given or PASSWORD_SETTING in stored.settings:
         return flags
     if not local_nodes.nodes_in(folder):
         return flags._replace(settings=(*flags.settings, f"{PASSWORD_SETTING}={path}"))
@@ -72,19 +99,10 @@ def with_logins(folder: Path, flags: StartFlags) -> StartFlags:
     return flags
 
 
-def login_options(folder: Path, kind: str, *, has_metrics: bool) -> list[str]:
-    """Return the options of a service's `run` command. They name files, never a password."""
-    options = ["--metrics-password-file", str(password_file(folder, METRICS))] if has_metrics or kind == METRICS else []
-    if kind in ("registry", "connect"):
-        options += ["--login", f"{ADMIN}=file:{password_file(folder, kind)}"]
-    if kind == "connect":
-        options += ["--registry-config", str(folder_logins.registry_properties(folder))]
-    return options
-
-
 def needs_restart(folder: Path, service: LocalService) -> bool:
     """Whether a port of the folder's service answers a request without a login, or refuses the folder's login."""
-    return any(_refuses(url) is False or _has_old_password(folder, kind, url) for kind, url in _ports_of(service))
+    ports = (port for port in _ports_of(service) if port[0] != "flink")
+    return any(_refuses(url) is False or _has_old_password(folder, kind, url) for kind, url in ports)
 
 
 def announce_logins(folder: Path) -> None:
@@ -107,10 +125,14 @@ def _report_ports(folder: Path) -> None:
 
     nodes = local_nodes.running_in(folder)
     cluster_ids, has_metrics = {node.cluster_id for node in nodes}, False
+    is_generated = start_options.load(folder).settings.get(PASSWORD_SETTING) == str(password_file(folder, METRICS))
     for node in nodes:
         if node.metrics_url:
             remedy = f"run `logctl down{local_nodes.data_flag(folder)}`, and repeat this command"
-            has_metrics |= _confirm(folder, METRICS, node.metrics_url, f"node {node.node_id}", remedy)
+            owner = f"node {node.node_id}"
+            has_metrics |= (
+                _confirm(folder if is_generated else None, METRICS, node.metrics_url, owner, remedy) and is_generated
+            )
     for service in all_services():
         is_own = service.data == str(folder.resolve())
         if service.state != "running" or not (is_own or service.cluster_id in cluster_ids):

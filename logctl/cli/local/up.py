@@ -16,6 +16,7 @@ from logctl.cli.shell.output import warn
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.local import known_folders, lifecycle, local_nodes
+from logctl.local.folder_copies import refuse_unsafe_copy
 from logctl.local.metrics_ports import with_metrics
 from logctl.local.missing_cluster import missing_cluster_warnings
 from logctl.local.start_flags import StartFlags, given_settings
@@ -105,17 +106,20 @@ Secure = Annotated[
     ),
 ]
 ServiceLogins = Annotated[
-    bool,
+    bool | None,
     typer.Option(
-        "--service-logins",
-        help="With --secure, or for a secured data folder: the registry, Connect and all metrics endpoints require "
-        "generated logins, which the context stores. Services that run are restarted. Flink has no login, and is "
-        "refused. The data folder remembers this option; to undo it, stop the nodes, delete DATA/logins, and start "
-        "with --unset metrics.password.file.",
+        "--service-logins/--no-service-logins",
+        help="The registry, Connect and all metrics endpoints require generated logins, which the context stores. "
+        "Default: on for a secured data folder.",
+        show_default=False,
     ),
 ]
 Insecure = Annotated[
-    bool, typer.Option("--insecure", help="Do not ask before opening an unauthenticated listener to other machines.")
+    bool,
+    typer.Option(
+        "--insecure",
+        help="Allow a listener without a login for other machines, and Flink, which has no login, in a secured folder.",
+    ),
 ]
 With = Annotated[
     str | None,
@@ -141,6 +145,12 @@ ChangeTier = Annotated[
         "--change-tier",
         help="Allow changing or unsetting the location of tiered storage after the nodes have used it; records in the "
         "old location may become unreadable.",
+    ),
+]
+_AsCopy = Annotated[
+    bool,
+    typer.Option(
+        "--as-copy", help="Start a copy of another data folder as a cluster of its own, with a new cluster id."
     ),
 ]
 MetricsPort = Annotated[
@@ -189,11 +199,12 @@ def up(
     kafka_home: KafkaHome = None,
     heap: Heap = None,
     secure: Secure = False,
-    service_logins: ServiceLogins = False,
+    service_logins: ServiceLogins = None,
     insecure: Insecure = False,
     with_services: With = None,
     tier: Tier = None,
     change_tier: ChangeTier = False,
+    as_copy: _AsCopy = False,
     metrics_port: MetricsPort = None,
     yes: _Yes = False,
     confirmed: _Confirm = None,
@@ -212,7 +223,7 @@ def up(
       logctl up --nodes 3 --detach -c num.partitions=6
       logctl up --nodes 3 --detach --secure
       logctl up --detach --with registry,connect
-      logctl up --detach --secure --service-logins --with registry,connect
+      logctl up --detach --secure --with registry,connect
       logctl up --detach --metrics-port 9404
       logctl up --detach --tier 's3://archive/kafka?region=eu-west-1'
       logctl up --engine apache --nodes 3 --detach
@@ -220,20 +231,23 @@ def up(
     flags = StartFlags(
         port=port, settings=settings or (), unset=unset or (), log_format=log_format, change_tier=change_tier,
         engine=engine, nodes=nodes, controllers=controllers, kafka_version=kafka_version, kafka_home=kafka_home,
-        heap=heap, detach=detach, timeout_s=parse_timeout_s(timeout), yes=yes,
+        heap=heap, detach=detach, timeout_s=parse_timeout_s(timeout), yes=yes, as_copy=as_copy,
     )  # fmt: skip
     _check_switches(engine, until_eof=until_eof, detach=detach, ephemeral=ephemeral, secure=secure)
     folder = None if ephemeral else _normalised(data or local_nodes.data_home())
+    flags = with_store(flags, tier)
     _confirm_harms(folder and folder.absolute(), flags, confirmed, insecure=insecure)
-    flags = with_metrics(folder, with_store(flags, tier), metrics_port, TERMINAL)
+    flags = with_metrics(folder, flags, metrics_port, TERMINAL)
     if folder is None:
-        _check_ephemeral(flags, data, secure=secure or service_logins, with_services=with_services)
+        _check_ephemeral(flags, data, secure=secure or bool(service_logins), with_services=with_services)
         _warn_of_factors(None, flags)
         prepare_store(None, flags, TERMINAL)
         run_ephemeral(flags, until_eof)
     else:
         _warn_of_factors(folder, flags)
-        up_with_services(folder.absolute(), flags, with_services, secure=secure, logins=service_logins)
+        up_with_services(
+            folder.absolute(), flags, with_services, secure=secure, logins=service_logins, insecure=insecure
+        )
 
 
 def _warn_of_factors(folder: Path | None, flags: StartFlags) -> None:
@@ -278,6 +292,7 @@ def _confirm_harms(folder: Path | None, flags: StartFlags, name: str | None, *, 
     harms = {"open a listener without a login": [] if insecure else _listener_warnings(folder, flags.settings)}
     if folder is not None:
         check_volumes(folder, yes=flags.yes)  # before anything is written to the folder
+        refuse_unsafe_copy(folder, flags)
         harms["start an empty cluster"] = missing_cluster_warnings(folder)
         harms["start with settings that delete records"] = folder_losses(folder, flags)
     what = " and ".join(harm for harm, warnings in harms.items() if warnings)

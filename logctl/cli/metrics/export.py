@@ -23,10 +23,7 @@ _Host = Annotated[
     str,
     typer.Option("--host", metavar="ADDRESS", help="Address to listen on. A non-loopback address needs --insecure."),
 ]
-_Insecure = Annotated[
-    bool,
-    typer.Option("--insecure", help="Allow listening on a non-loopback address; the exporter has no TLS."),
-]
+
 _ReadTimeout = Annotated[
     str,
     typer.Option(
@@ -85,7 +82,6 @@ def run_command(
     call: ServiceCall,
     host: _Host = "127.0.0.1",
     port: Port = 9308,
-    insecure: _Insecure = False,
     topic_filter: _TopicFilter = None,
     topic_exclude: _TopicExclude = None,
     group_filter: _GroupFilter = None,
@@ -113,7 +109,7 @@ def run_command(
     from logctl.services.runtime.listening import check_exposure
 
     check_exposure(
-        host, is_secured=False, insecure=insecure, how_to_secure="run the exporter on loopback behind a TLS proxy"
+        host, is_secured=False, insecure=call.insecure, how_to_secure="run the exporter on loopback behind a TLS proxy"
     )
     scope = _scope(
         (topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches, exclude_unsubscribed

@@ -45,10 +45,13 @@ Host = Annotated[
 Port = Annotated[
     int, typer.Option("--port", metavar="PORT", min=0, max=65535, help="Port to listen on; 0 picks a free port.")
 ]
-Insecure = Annotated[
-    bool, typer.Option("--insecure", help="Allow listening on a non-loopback address without TLS and a login.")
+_Insecure = Annotated[
+    bool,
+    typer.Option(
+        "--insecure",
+        help="Allow a port without a login on a secured cluster, and a non-loopback address without TLS and a login.",
+    ),
 ]
-
 _Name = Annotated[
     str | None,
     typer.Option(
@@ -101,6 +104,7 @@ _FLAGS: Final[Flags] = {
     "log_format": (_LogFormat, "text"),
     **_METRICS_FLAGS,
     "metrics_password_file": (_MetricsPassword, None),
+    "insecure": (_Insecure, False),
     **CONNECTION_FLAGS,
     "timeout": (_Timeout, "60s"),
     "announce": (Annotated[int | None, typer.Option("--announce", hidden=True)], None),
@@ -112,13 +116,14 @@ _NOT_REPEATED: Final = ("detach", "systemd_unit", "timeout", "announce", "again"
 
 class ServiceCall(NamedTuple):
     """The cluster that the options name. `ask` reads a secret that must be typed. `timeout_s`: for a dry run.
-    `writes`: the service writes to the cluster."""
+    `writes`: the service writes to the cluster. `insecure`: --insecure was given."""
 
     target: ClusterTarget
     connection_settings: ConnectionSettings
     ask: Callable[[str], str]
     timeout_s: float = 60.0
     writes: bool = False
+    insecure: bool = False
 
 
 class ServiceLaunch(NamedTuple):
@@ -151,7 +156,8 @@ def service_command(
         def run(common: dict[str, Any], own: dict[str, Any]) -> None:
             def prepare(ask: Callable[[str], str]) -> PreparedService:
                 call = _call(target_of(common), ask, writes and not own.get("dry_run"))
-                return call, command(call._replace(timeout_s=parse_timeout_s(common["timeout"])), **own)
+                call = call._replace(timeout_s=parse_timeout_s(common["timeout"]), insecure=common["insecure"])
+                return call, command(call, **own)
 
             for name in ("detach", "systemd_unit", "metrics_port") if own.get("dry_run") else ():
                 if common.get(name) is not None and common[name] is not False:
@@ -187,14 +193,19 @@ _Prepare = Callable[[Callable[[str], str]], PreparedService]
 
 def _run(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
     def guarded(ask: Callable[[str], str]) -> PreparedService:
+        from logctl.cli.service.port_logins import metrics_password_file
+
         call, main = prepare(ask)
+        has_metrics = "metrics_port" not in common or common["metrics_port"] is not None
+        if has_metrics and common["metrics_password_file"] is None:
+            common["metrics_password_file"] = metrics_password_file(call._replace(insecure=common["insecure"]), kind)
         return call, _with_guard(call, main)
 
     _check(common)
     if common["announce"] is not None:
         _run_detached(kind, common, guarded)
     elif common["systemd_unit"]:
-        _print_unit(kind, common, prepare)
+        _print_unit(kind, common, guarded)
     else:
         _start(kind, common, guarded)
 
@@ -306,10 +317,6 @@ def _start(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
         return answers[purpose]
 
     call, main = prepare(ask)
-    if call.connection_settings.protocol != "PLAINTEXT":
-        from logctl.cli.service.open_ports import warn_of_open_ports
-
-        warn_of_open_ports(kind, common["place"].params, call.connection_settings.addresses)
     if common["detach"]:
         from logctl.cli.service.background import start_in_background
 

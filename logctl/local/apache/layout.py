@@ -34,6 +34,7 @@ from logctl.local.jvm.kafka_jars import VERSION, check_version
 from logctl.local.local_nodes import apache_file, log_dir_of, write_private
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
 from logctl.local.node_settings import ADVERTISED, OF_QUORUM, UNIQUE
+from logctl.local.secured_folder import APACHE_SETTINGS
 from logctl.local.setting_checks import check_apache_name
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE
@@ -125,7 +126,7 @@ def _is_secured(settings: Mapping[str, str]) -> bool:
 def _secured(settings: Mapping[str, str], member: ApacheMember, data: Path) -> dict[str, str]:
     """The settings of a secured folder, with the listeners and store types that Apache Kafka needs for them."""
     clients = f"{node_identity.client_listener(settings)}://127.0.0.1:{member.port}"
-    secured = {"ssl.keystore.type": "PEM", "ssl.truststore.type": "PEM", **settings}
+    secured = {"ssl.keystore.type": "PEM", "ssl.truststore.type": "PEM", **APACHE_SETTINGS, **settings}
     secured["listeners"] = clients + (f",CONTROLLER://127.0.0.1:{member.controller_port}" if member.votes else "")
     secured |= between_nodes(secured, lambda: node_identity.password(data))
     secured["advertised.listeners"] = secured["listeners"]

@@ -6,6 +6,7 @@ from logctl.admin.plugins import (
     ServiceCheck,
     ServiceCommand,
     ServiceKind,
+    ServiceRight,
     StateSection,
     StateTopic,
     ViewEntry,
@@ -25,6 +26,19 @@ CONNECT = ServiceKind(
 )
 
 PLUGIN = Plugin(
+    replaced_topics=".connect.admin.replaced_topics",
+    user_rights={
+        "connect": (
+            ServiceRight("read write create describe-configs", "topic", "*"),  # connectors choose their topics
+            ServiceRight("write create", "topic", "_schemas", permission="deny"),
+            ServiceRight("write create", "topic", "_logctl_", "prefixed", "deny"),
+            ServiceRight("write create", "topic", "__mirror.", "prefixed", "deny"),
+            ServiceRight("read", "group", "logctl-connect"),
+            ServiceRight("read delete", "group", "connect-", "prefixed"),
+            ServiceRight("write", "transactional-id", "logctl-connect-", "prefixed"),
+            ServiceRight("write", "transactional-id", "connect-cluster-logctl-connect"),
+        )
+    },
     commands=(
         ServiceCommand(
             "connect",
@@ -51,6 +65,7 @@ PLUGIN = Plugin(
     address=CONNECT,
     resources={
         "connector": ".connect.admin.kinds",
+        "paused-connectors": ".connect.admin.replaced_topics",
         "connector-logger": ".connect.admin.loggers",
         "connector-names": ".connect.admin.observers",
         "connector-plugin": ".connect.admin.observers",

@@ -6,6 +6,7 @@ from logctl.admin.plugins import (
     ServiceCheck,
     ServiceCommand,
     ServiceKind,
+    ServiceRight,
     StateSection,
     StateTopic,
     ViewEntry,
@@ -38,6 +39,14 @@ REGISTRY = ServiceKind(
 _STATE = ".registry.admin.state_files"
 
 PLUGIN = Plugin(
+    user_rights={
+        "registry": (
+            ServiceRight("read write create describe-configs", "topic", "_schemas"),
+            ServiceRight("read", "group", "schema-registry"),
+            ServiceRight("describe", "group", "*"),  # to find other registries
+            ServiceRight("write", "transactional-id", "logctl-registry-_schemas"),
+        )
+    },
     commands=(
         ServiceCommand("registry", "Run a schema registry.", parent="service", shell="logctl.cli.registry"),
         ServiceCommand(

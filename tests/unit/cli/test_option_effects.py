@@ -34,7 +34,7 @@ _EXCUSES = {
     r".* --(describe|reset-offsets) alone": "the verb of Apache's script, which the command's name repeats",
     r"acl revoke --permission beside --deny-\w+": "the other option implies the permission",
     r"group reset --export beside --to-file": "the export goes to the file",
-    r"stream reset --to-earliest alone": "the default",
+    r"stream reset --to-earliest alone|backup create --fail-on-gaps alone": "the default",
     r"node restart --ssh beside --(before|expect-new)": "the other option implies SSH",
     r"record consume --follow beside --(idle|timeout-ms)": "the other option implies --follow",
     r"record produce --find-keys beside --tombstones": "the default for tombstones",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -41,7 +42,7 @@ def test_order_of_starts_and_waits(
     monkeypatch.setattr(background, "starting_service", starting)
     if has_sql_state:
         (tmp_path / "sql").mkdir()
-    folder_services._start_services(tmp_path, folder_services.parse_services(services), 60.0, free_ports=True)
+    folder_services._start_services(tmp_path, folder_services.parse_services(services), defaultdict(list), 60.0, True)
     assert " ".join(events) == expected
 
 
@@ -54,7 +55,7 @@ def test_a_picked_port_is_kept_while_it_is_free(tmp_path: Path, monkeypatch: pyt
         yield lambda timeout_s: LocalService("metrics", "metrics", url=f"http://127.0.0.1:{ports[-1]}")
 
     def start(free_ports: bool = False) -> int:
-        folder_services._start_services(tmp_path, {"metrics": None}, 60.0, free_ports)
+        folder_services._start_services(tmp_path, {"metrics": None}, {"metrics": []}, 60.0, free_ports)
         return ports[-1]
 
     monkeypatch.setattr(background, "starting_service", starting)

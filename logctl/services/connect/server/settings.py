@@ -20,6 +20,7 @@ _CLIENT_PREFIXES: Final = ("", "producer.", "consumer.", "admin.")
 _TOPICS: Final = {"config": "configs", "offset": "offsets", "status": "status"}
 _JSON_CONVERTER: Final = "org.apache.kafka.connect.json.JsonConverter"
 BASIC_AUTH: Final = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension"
+_LISTENER_SETTINGS: Final = ("listeners", "admin.listeners")
 _LISTENER: Final = re.compile(r"(https?)://(?:\[([0-9a-f:.%\w]+)\]|([^\s:/@\[\]]*)):([0-9]{1,5})", re.IGNORECASE)
 
 
@@ -68,15 +69,22 @@ def requires_passwords(settings: Mapping[str, str]) -> bool:
     return BASIC_AUTH in map(str.strip, settings.get("rest.extension.classes", "").split(","))
 
 
+def has_logins(settings: Mapping[str, str]) -> bool:
+    """Return whether each listener of the REST API requires a password or a certificate. Raises UsageError."""
+    return all(_has_login(settings, name, one) for name in _LISTENER_SETTINGS for one in listeners_in(settings, name))
+
+
+def _has_login(settings: Mapping[str, str], name: str, listener: RestListener) -> bool:
+    has_certificates = listener.scheme == "https" and settings.get(f"{name}.https.ssl.client.auth") == "required"
+    return has_certificates or (requires_passwords(settings) and name == "listeners")
+
+
 def check_listeners(settings: Mapping[str, str], *, insecure: bool) -> None:
     """Whoever can use the REST API can read passwords and run code as the worker's user. Raises UsageError."""
-    has_passwords = requires_passwords(settings)
-    for name in ("listeners", "admin.listeners"):
-        has_certificates = settings.get(f"{name}.https.ssl.client.auth") == "required"
-        has_login = has_certificates or (has_passwords and name == "listeners")
+    for name in _LISTENER_SETTINGS:
         how = f"set {name}.https.ssl.keystore.location, and {name}.https.ssl.client.auth=required"
         for listener in listeners_in(settings, name):
-            is_secured = listener.scheme == "https" and has_login
+            is_secured = listener.scheme == "https" and _has_login(settings, name, listener)
             check_exposure(listener.host, is_secured=is_secured, insecure=insecure, how_to_secure=how)
 
 

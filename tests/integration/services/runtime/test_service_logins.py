@@ -1,4 +1,4 @@
-"""`logctl up --service-logins`: the services of a secured data folder refuse requests without their logins."""
+"""The services of a secured data folder refuse requests without their logins."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from logctl.local import local_nodes
 from logctl.local.folder_logins import node_metrics_login
 
 
-def test_logins_are_added_to_running_services_and_remembered(folder: Path, tmp_path: Path) -> None:
+def test_a_start_adds_the_logins_to_running_services(folder: Path, tmp_path: Path) -> None:
     options = "--secure", "--with", "registry,metrics", "--metrics-port", 0
-    assert "--service-logins" in logctl("up", "--detach", "--port", 0, *options, *PATIENT).err
+    logctl("up", "--detach", "--port", 0, "--no-service-logins", *options, *PATIENT)
     url = service_named("registry").url
     assert status_of(f"{url}/subjects") == 200
 
-    added = logctl("up", "--detach", "--service-logins", *PATIENT).err
+    added = logctl("up", "--detach", *PATIENT).err
     assert "node 1 was started without a login" in added
     assert str(folder / "logins/registry.properties") in added
     client = local_nodes.read_properties(folder / "logins/registry.properties")
@@ -71,9 +71,14 @@ def test_logins_are_added_to_running_services_and_remembered(folder: Path, tmp_p
     new_login = (folder / "logins/metrics.login").read_text()
     assert [status_of(service_named("metrics").metrics_url, given) for given in (login, new_login)] == [401, 200]
 
-    by_hand = logctl("service", "registry", "run", "--detach", "--port", 0, "--metrics-port", 0, *PATIENT).err
-    assert f"--login admin=file:{folder}/logins/registry.password" in by_hand
-    assert f"--metrics-password-file {folder}/logins/metrics.password" in by_hand
+    logctl("metrics", "run", "--detach", "--name", "own", "--port", 0, *PATIENT)
+    assert [status_of(service_named("own").metrics_url, given) for given in (None, new_login)] == [401, 200]
+    assert run_command("service", "flink", "run").code == 5
+
+    users = logctl("user", "list", "-o", "name", *PATIENT).out.split()
+    assert users == ["admin", "logctl-metrics", "logctl-registry"]
+    logctl("topic", "create", "payments", *PATIENT)
+    logctl("record", "consume", "payments", "--command-config", folder / "tls/logctl-registry.properties", code=8)
 
 
 def test_an_open_session_sees_a_certificate_that_was_replaced_by_an_expiring_one(folder: Path, monkeypatch) -> None:
@@ -90,13 +95,8 @@ def test_an_open_session_sees_a_certificate_that_was_replaced_by_an_expiring_one
 
 
 @pytest.mark.parametrize(
-    ("options", "named"),
-    [
-        ((), "--secure"),
-        (("--secure", "--with", "registry,flink"), "--with registry"),
-        (("--ephemeral",), "--ephemeral"),
-    ],
+    ("options", "code"),
+    [("--service-logins", 2), ("--secure --with registry,flink", 5), ("--service-logins --ephemeral", 2)],
 )
-def test_what_cannot_have_logins_is_refused_before_a_file_is_written(folder: Path, options, named: str) -> None:
-    refused = run_command("up", "--service-logins", *options)
-    assert (refused.code, named in refused.err, (folder / "logins").exists()) == (2, True, False)
+def test_what_cannot_have_logins_is_refused_before_a_file_is_written(folder, options, code):
+    assert (run_command("up", *options.split()).code, (folder / "logins").exists()) == (code, False)

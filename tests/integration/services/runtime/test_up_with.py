@@ -7,7 +7,7 @@ import socket
 from pathlib import Path
 
 import pytest
-from support.clients.scrape import scrape
+from support.clients.http_status import status_of
 from support.clusters.services import PATIENCE_S, PATIENT, in_foreground, logctl, service_named, states, wait_for_states
 from support.command_runner import run_command
 from support.ports import free_port, free_ports_in_a_row
@@ -29,8 +29,10 @@ def test_services_of_a_secured_cluster_start_once_are_remembered_and_stop_first(
     started = logctl("up", "--detach", "--nodes", 3, "--port", 0, *options, *PATIENT)
     registry_url, connect_url = (f"http://127.0.0.1:{metrics_port - below}/metrics" for below in (1, 2))
     assert f"metrics of service 'registry' are at {registry_url}" in started.err
-    assert scrape(registry_url).value("logctl_service_info", kind="registry") == 1
-    assert "the registry service acts as the user admin" in started.err
+    assert [status_of(registry_url, given) for given in (None, (folder / "logins/metrics.login").read_text())] == [
+        401,
+        200,
+    ]
     assert states() == {"connect": "running", "registry": "running"}
     assert logctl("schema", "list", "-o", "json", *PATIENT).json["subjects"] == []
     registry = service_named("registry")

@@ -182,3 +182,17 @@ def test_a_change_for_topics_reaches_the_step_with_its_broker(planned):
 def test_a_controller_gets_no_warning_about_overridden_settings(planned):
     host, file = OLD._replace(settings={HOURS: "1"}), FILE | {MS: "5"}
     assert planned(host, file=file | {"process.roles": "controller", "listeners": "CONTROLLER://k1:9093"})[1] == []
+
+
+@pytest.mark.parametrize(
+    ("address", "secure", "is_secured"),
+    [("192.0.2.1", None, True), ("192.0.2.1", False, False), ("127.0.0.1", None, False)],
+)
+def test_a_new_cluster_that_other_machines_reach_is_secured(monkeypatch, address, secure, is_secured):
+    own = {"listeners": f"PLAINTEXT://{address}:9092,CONTROLLER://{address}:9093"} if address == "127.0.0.1" else {}
+    host = RemoteHost("k1", address, node_id=1, settings=own)
+    membership = Membership({1: f"{address}:9093"}, is_new=True)
+    fix_results(monkeypatch, _Site, _survey=SiteSurvey({"k1": MachineSurvey()}, {}), _find_membership=membership)
+    fix_results(monkeypatch, _Site, _check_authority=None)
+    site = _Site(InstallRequest(("k1",), secure=secure), offline_session(), [host], [host], {})
+    assert site._is_secured == is_secured
