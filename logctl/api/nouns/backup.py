@@ -69,7 +69,7 @@ class BackupCommands(Commands):
         exclude: Names = OMITTED,
         full: bool = False,
         no_schemas: bool = False,
-        fail_on_gaps: bool = False,
+        fail_on_gaps: bool | None = None,
     ) -> Plan:
         """Add a point to a store: committed records, topic settings, group offsets, ACLs, quotas and schemas.
 
@@ -84,8 +84,8 @@ class BackupCommands(Commands):
             exclude: Leave out the topics that match this name or shell pattern.
             full: Fetch all records again, and share no object with earlier points.
             no_schemas: Leave out the schemas of the schema registry.
-            fail_on_gaps: Exit with 4 if records expired unsaved, a topic or log was replaced, a transaction outlasts
-                --timeout, or the cluster's schema registry is not known.
+            fail_on_gaps: Exit with 4 if records expired unsaved, a topic or log was replaced or hidden, a transaction
+                outlasts --timeout, or the cluster's schema registry is not known. Default: on.
         """
         return self._change("backup create", locals())
 
@@ -126,11 +126,11 @@ class BackupCommands(Commands):
             end_offset: End a partition of the one selected topic before this saved offset, in place of --until.
             as_: A new name for the one selected topic.
             replace: Rewrite a topic that was created again: the saved records first, then its new records.
-            replication_factor: Replicas per partition. Default: as saved, at most the number of brokers.
+            replication_factor: Replicas per partition. Default: as saved.
             config: A topic setting in place of the saved value; an empty value drops the setting.
             no_groups: Set no offsets of groups.
             no_schemas: Leave out the schemas of the schema registry.
-            acls: Also add all saved ACLs.
+            acls: Also add all saved ACLs, not only the restrictions of the restored topics.
             quotas: Also set all saved quotas.
             skip_damaged: Skip the records of damaged objects, and exit with 4.
             give_up: End an unfinished restore into --topic as it is.

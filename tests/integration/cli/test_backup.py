@@ -69,12 +69,12 @@ def test_a_gap_is_named_and_a_new_topic_is_another_history(site):
     site.save()
     site.produce("def")
     site.unsaved(f"topic trim {site.topic} --before-offset 5")
-    assert "offsets 3 to 4" in site.save()
+    assert "offsets 3 to 4" in site.save(code=4)
     site.unsaved(f"topic delete {site.topic}")
     site.run(f"topic create {site.topic}")
     site.produce("tuvwxyz")
     until_ms = now_ms()
-    site.save()
+    site.save(code=4)
     assert f"--point {site.points()[1]['name']}" in site.restore()
     assert site.values() == "tuvwxyz"
     site.copy += "-old"
@@ -107,7 +107,7 @@ def test_a_lost_topic_is_named_once_and_its_command_has_the_store(site, tmp_path
     assert "was deleted" not in site.run(f"{save} --exclude {site.topic}")
     assert [f"topic {site.topic} was deleted" in site.run(save) for _ in range(2)] == [True, False]
     site.run(f"topic create {site.topic}")
-    assert "backup restore --store file:" in site.run(save)
+    assert "backup restore --store file:" in site.run(save, 4)
 
 
 @pytest.mark.parametrize(("pattern", "code"), [("*", 4), ("-c*", 0)])
@@ -161,7 +161,7 @@ def test_a_log_with_another_last_batch_is_saved_anew(site):
     index["topics"][site.topic]["partitions"][0]["last_crc"] ^= 1
     path.write_bytes(gzip.compress(json.dumps(index).encode()))
     site.produce("d")
-    assert "truncated or replaced" in site.save()
+    assert "truncated or replaced" in site.save(code=4)
 
 
 def test_a_compacted_topic_is_fetched_anew_when_a_tombstone_may_have_expired(site):
@@ -419,7 +419,7 @@ def test_records_that_streams_has_purged_are_no_gap(site):
         site.produce("ab")
         commit(site.bootstrap, application, site.topic, 2)
         site.unsaved(f"topic trim {site.topic} --before-offset {end}")
-        assert ("before they were saved" in site.save()) == (end == 4)
+        site.save(code=4 if end == 4 else 0)
 
 
 @pytest.mark.parametrize(("runs", "overdue"), [("abcx a", "bc"), ("b a", ""), ("b b a", "b"), ("abc abc", "")])
@@ -463,8 +463,8 @@ def test_an_open_transaction_is_named_and_stops_a_deletion(site):
         producer.init()
         producer.begin()
         producer.send(site.topic, 0, "x")
-        assert "from offset 3 on are not saved" in site.save()
-        assert "open transaction" in site.save("--fail-on-gaps --timeout 2s", 4)
+        assert "from offset 3 on are not saved" in site.save("--no-fail-on-gaps")
+        assert "open transaction" in site.save("--timeout 2s", 4)
         first, second = (json.loads(gzip.decompress(path.read_bytes())) for path in site.objects("points"))
         assert first["held_back"] == second["held_back"]
         assert overdue_partitions([first, second], site.points()[0]["time_ms"]) == [f"{site.topic}:0"]
@@ -539,10 +539,7 @@ def test_the_commands_of_an_erasure_remove_the_value_from_the_store(site, has_ot
     site.run(f"record produce {topic} -K :", stdin="ann:Rosenweg\nbob:Gasse\n")
     site.run(regular)
     report = site.run(f"playbook run erase-key -p topic={topic} -p key=ann -y")
-    assert "later points inherit" in report
-    assert ("your regular backup" in report) == has_other_topic
-    full, prune = re.findall(r"`logctl (backup (?:create|prune) .*?)`", report)
-    site.run(full)
+    [prune] = re.findall(r"`logctl (backup (?:create|prune) .*?)`", report)
     site.run(regular)
     assert "last backup" not in site.run(f"{prune} -y")
     saved = b"".join(path.read_bytes() for path in site.objects("data"))

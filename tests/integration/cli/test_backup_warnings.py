@@ -40,8 +40,10 @@ def test_schemas_that_a_later_point_lacks_are_named(backup_site, tmp_path):
     assert "schemas are not saved" not in backup_site.save()
     with running_registry() as registry:
         backup_site.save(f"--registry {registry.url}")
-    assert "schemas are not saved" not in backup_site.save("--no-schemas --fail-on-gaps")
-    assert "schemas are not saved" in backup_site.save("--fail-on-gaps", 4)
+    backup_site.save()  # no record has a schema id
+    backup_site.produce(["\0\0\0\0\7x"])
+    assert "schemas are not saved" in backup_site.save(code=4)
+    backup_site.save("--no-schemas")
     with running_node(tmp_path / "node") as other:
         restore = f"backup restore -b {other.address} --store {backup_site.store} --dry-run"
-        assert "the last saved schemas are from point" in backup_site.run(restore)
+        assert "schema id 7" in backup_site.run(restore, 5)

@@ -75,7 +75,7 @@ def verify(
 ) -> View:
     """Read all points with their records, and list the missing and damaged objects. No cluster is needed.
 
-    Exits with 1 after a finding, and if the store has no point.
+    Exits with 1 after a finding, and if the store has no point. Exits with 4 if the newest point lacks something.
     """
     from logctl.services.backup.admin.location import StoreOptions, open_backups
     from logctl.services.backup.admin.reads import verify_store
@@ -94,26 +94,30 @@ def create(
     full: Annotated[bool, Argument("Fetch all records again, and share no object with earlier points.")] = False,
     no_schemas: _NoSchemas = False,
     fail_on_gaps: Annotated[
-        bool,
+        bool | None,
         Argument(
-            "Exit with 4 if records expired unsaved, a topic or log was replaced, a transaction outlasts --timeout, or "
-            "the cluster's schema registry is not known."
+            "Exit with 4 if records expired unsaved, a topic or log was replaced or hidden, a transaction outlasts "
+            "--timeout, or the cluster's schema registry is not known. Default: on.",
+            option="--fail-on-gaps/--no-fail-on-gaps",
         ),
-    ] = False,
+    ] = None,
 ) -> Unresolved:
     """Add a point to a store: committed records, topic settings, group offsets, ACLs, quotas and schemas.
 
-    Only the records since the last point are fetched. The cluster is not changed. If a topic, a group or the registry
-    cannot be read, the rest is saved and the exit code is 4. --timeout limits each wait, not the whole backup.
+    Only the records since the last point are fetched. The cluster is not changed. If anything cannot be saved, the
+    point has the rest and the exit code is 4. --timeout limits each wait, not the whole backup.
     """
     from logctl.services.backup.admin.create import CreateRequest
     from logctl.services.backup.admin.location import StoreOptions
 
-    return CreateRequest(StoreOptions(store, store_config), topics, full, not no_schemas, exclude, fail_on_gaps)
+    return CreateRequest(
+        StoreOptions(store, store_config), topics, full, not no_schemas, exclude, fail_on_gaps is not False
+    )
 
 
 @change(
-    actions="backup-topic.restore backup-topic.give_up schema-import.run acl.grant quota.change",
+    actions="backup-topic.restore backup-topic.give_up schema-import.run paused-connectors.store acl.grant "
+    "quota.change",
     risk=Risk.DESTRUCTIVE,
     example={"store": "/mnt/backup", "topics": ["orders"], "until": "2h ago", "name": "orders-restored"},
     restricted_by=("topics", "until", "point", "end_offset"),
@@ -139,16 +143,16 @@ def restore(
     replace: Annotated[
         bool, Argument("Rewrite a topic that was created again: the saved records first, then its new records.")
     ] = False,
-    replication_factor: Annotated[
-        int | None, Argument("Replicas per partition. Default: as saved, at most the number of brokers.")
-    ] = None,
+    replication_factor: Annotated[int | None, Argument("Replicas per partition. Default: as saved.")] = None,
     config: Annotated[
         Mapping[str, str] | None,
         Argument("A topic setting in place of the saved value; an empty value drops the setting.", "NAME=VALUE"),
     ] = None,
     no_groups: Annotated[bool, Argument("Set no offsets of groups.")] = False,
     no_schemas: _NoSchemas = False,
-    acls: Annotated[bool, Argument("Also add all saved ACLs.")] = False,
+    acls: Annotated[
+        bool, Argument("Also add all saved ACLs, not only the restrictions of the restored topics.")
+    ] = False,
     quotas: Annotated[bool, Argument("Also set all saved quotas.")] = False,
     skip_damaged: Annotated[bool, Argument("Skip the records of damaged objects, and exit with 4.")] = False,
     give_up: Annotated[bool, Argument("End an unfinished restore into --topic as it is.")] = False,

@@ -19,7 +19,7 @@ from logctl.services.backup.model.points import Extent, SavedPartition
 from logctl.services.backup.model.store import BackupStore, data_key
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import UNKNOWN_TOPIC_OR_PARTITION, WireError
-from logctl.wire.records import check_batch, is_other_batch
+from logctl.wire.records import check_batch, is_other_batch, read_header
 
 _FETCH_BYTES: Final = 3584 << 10
 """A connection reuses its receive buffer for responses up to 4 MiB."""
@@ -69,6 +69,19 @@ def replaced_logs(session: Session, saved: Mapping[TopicPartition, SavedPartitio
         if isinstance(event, Portion) and event.walked
         if is_other_batch(event.walked[0][1], spans[event.partition][1], saved[event.partition]["last_crc"])
     }
+
+
+def cleaned_logs(session: Session, saved: Mapping[TopicPartition, SavedPartition]) -> set[TopicPartition]:
+    """Return the partitions whose log has fewer records than were saved of the same offsets."""
+    spans = {
+        place: (partition["extents"][0]["first_offset"], partition["end_offset"]) for place, partition in saved.items()
+    }
+    missing = {place: sum(extent["records"] for extent in partition["extents"]) for place, partition in saved.items()}
+    for event in _reader(session, spans, _FETCH_BYTES).events():
+        if isinstance(event, Portion):
+            records = sum(read_header(batch).count for batch in event.batches)
+            missing[event.partition] -= min(records, event.until - event.since)
+    return {place for place, records in missing.items() if records > 0}
 
 
 class RecordCopy:

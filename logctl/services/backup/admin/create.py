@@ -7,7 +7,6 @@ and fetches the rest. Whenever the earlier extents are in doubt, the partition i
 from __future__ import annotations
 
 from collections.abc import Collection, Generator, Mapping, Sequence
-from contextlib import suppress
 from functools import cached_property, partial
 from operator import itemgetter
 from typing import Final, NamedTuple, NotRequired, TypedDict
@@ -23,20 +22,21 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.groups import may_describe
-from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
 from logctl.client.names import TEAM_TOPICS, is_internal, no_match
 from logctl.client.positions import Range, TopicPartition
 from logctl.common.advice import Command
-from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed
+from logctl.common.errors import DeadlineExceeded, NotFound, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
-from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, replaced_logs
+from logctl.services.backup.admin.copying import RecordCopy, Spans, cleaned_logs, keep_going, replaced_logs
 from logctl.services.backup.admin.gaps import deleted_topics, has_used_registry, held_partitions, replaced_topics
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.services.backup.admin.needed_schemas import uses_schemas
 from logctl.services.backup.admin.restore_advice import replace_command
 from logctl.services.backup.admin.source import BackupSource, savable
 from logctl.services.backup.model.points import (
     Point,
+    PointGap,
     PointIndex,
     SavedPartition,
     SavedTopic,
@@ -53,7 +53,9 @@ from logctl.services.backup.model.store import BackupDamaged
 
 _RESOURCE: Final = Resource("backup-point", "new")
 _TRANSACTION_WAIT_S: Final = 2.0
-_SUPERSEDED_BYTES: Final = 1 << 20
+_ALWAYS_COMPARED_BYTES: Final = 4 << 20
+_COMPARISON_INTERVAL_MS: Final = 86_400_000
+"""A larger compacted partition is compared with its log only this often, because that takes a download."""
 _NEVER_SAVED: Final = "internal topics, users, delegation tokens, and the settings of brokers and groups"
 
 
@@ -121,8 +123,7 @@ class PointRun:
         self.source = BackupSource(session, self._store, arguments["topics"], arguments.get("exclude", ()))
         self.ranges: dict[TopicPartition, Range] = {}
         self._points: list[Point] = []
-        self.gaps: list[str] = []
-        """The point's warnings about records that may be in no point."""
+        self._gaps: list[PointGap] = []
         self.advice: dict[str, str] = {}
         """By warning, the advice for this run's operator. The point does not store it."""
 
@@ -132,10 +133,12 @@ class PointRun:
         source.read_groups()
         is_patient = self._deletion or self._arguments.get("fail_on_gaps")
         self.ranges, held_back = source.read_ranges(session.timeout_s if is_patient else _TRANSACTION_WAIT_S)
-        (source.failures if self._deletion else self.gaps).extend(
-            f"an open transaction holds back {name}:{number}: the records from offset {end} on are not saved"
-            for (name, number), end in held_back.items()
-        )
+        for (name, number), end in held_back.items():
+            text = f"an open transaction holds back {name}:{number}: the records from offset {end} on are not saved"
+            if self._deletion:
+                source.failures.append(text)
+            else:
+                self._gaps.append(PointGap(topic=name, text=text))
         self._earlier = {name: earlier for name, earlier in self._earlier.items() if name in source.topics}
         index = PointIndex(id=new_point_id(now_ms()), topics=source.topics)
         copy = RecordCopy(session, self._store, source, index["id"])
@@ -143,7 +146,7 @@ class PointRun:
         self._refuse_failures(hint if held_back else "")
         yield from copy.run(self._take_over(index["id"]))
         self._refuse_failures()
-        self.gaps += source.gap_warnings()
+        self._gaps += source.unsaved_records()
         held_back = {place: end for place, end in held_back.items() if place[0] in source.topics}
         hidden = self._hidden_topics()
         if not self._deletion:
@@ -168,7 +171,8 @@ class PointRun:
             records=sum(extent["records"] for extent in extents),
             size_bytes=total_bytes(extents),
             added_bytes=copy.added_bytes,
-            warnings=source.warnings + self.gaps,
+            gaps=self._gaps,
+            warnings=source.warnings + [gap["text"] for gap in self._gaps],
             failures=source.failures,
         )
         self._store.commit(point, index, {name: point_id for name, (point_id, _) in self._earlier.items()})
@@ -176,8 +180,13 @@ class PointRun:
         return point
 
     def _warn_of_unsaved_schemas(self) -> None:
-        if self.source.lacks_registry and has_used_registry(self._points, self.source.names):
-            (self.source.failures if self._arguments.get("fail_on_gaps") else self.gaps).append(
+        source = self.source
+        if not (source.lacks_registry and has_used_registry(self._points, source.names)):
+            return
+        if has_used_registry((), source.topics) or any(
+            uses_schemas(self._store, one) for one in source.topics.values()
+        ):
+            (source.failures if self._arguments.get("fail_on_gaps") else source.warnings).append(
                 "the schemas are not saved: this cluster has used a schema registry, but none is known here; give "
                 "--registry URL, or --no-schemas if no saved record needs a schema"
             )
@@ -195,13 +204,19 @@ class PointRun:
     def _warn_of_lost_topics(self, hidden: Collection[str]) -> None:
         source, command = self.source, partial(replace_command, self._session, self._arguments["store"])
         whole = {name: topic for name, topic in source.topics.items() if name not in source.unfinished}
-        for sentence, is_gap, earlier in replaced_topics(self._store, self._points, whole):
+        for name, sentence, is_gap, earlier in replaced_topics(self._store, self._points, whole):
             if earlier:
                 self.advice[sentence] = f"{command(earlier)} brings that topic back"
-            (self.gaps if is_gap else source.warnings).append(sentence)
-        absent = {name for point in self._points for name in point["topics"]}.difference(
-            source.names, TEAM_TOPICS, hidden
-        )
+            if is_gap:
+                self._gaps.append(PointGap(topic=name, text=sentence))
+            else:
+                source.warnings.append(sentence)
+        saved = {name for point in self._points for name in point["topics"]}.difference(TEAM_TOPICS)
+        for name in sorted(self._selected(saved.intersection(hidden)).difference(self._arguments["topics"])):
+            sentence = f"topic {name} is not saved: an earlier point has the topic, but this user may not describe it"
+            self.advice[sentence] = "grant that right, or leave the topic out with --exclude"
+            self._gaps.append(PointGap(topic=name, text=sentence))
+        absent = saved.difference(source.names, hidden)
         source.warnings += deleted_topics(self._points, self._selected(absent))
 
     def _selected(self, names: Collection[str]) -> set[str]:
@@ -240,6 +255,8 @@ class PointRun:
         source, spans = self.source, {}
         continued = self._continued_partitions()
         refetched = set(continued) if self._arguments["full"] else self._damaged(continued) | self._outdated(continued)
+        compared = self._due_for_comparison({place: one for place, one in continued.items() if place not in refetched})
+        refetched |= cleaned_logs(self._session, compared)
         for place, (start, end) in self.ranges.items():
             partition, earlier = source.topics[place[0]]["partitions"][place[1]], continued.get(place)
             partition["history"], partition["end_offset"] = earlier["history"] if earlier else point_id, end
@@ -250,6 +267,9 @@ class PointRun:
                 partition["extents"], start = earlier["extents"], earlier["end_offset"]
                 partition["last_crc"] = earlier["last_crc"] if start == end else -1
                 inherit_newest_time(source.topics[place[0]], self._earlier[place[0]][1])
+            if is_compacted(source.topics[place[0]]):
+                is_current = place in refetched or place in compared
+                partition["compared_ms"] = earlier.get("compared_ms", 0) if earlier and not is_current else now_ms()
             if start < end:
                 spans[place] = start, end
         self._keep_unread_groups()
@@ -312,10 +332,11 @@ class PointRun:
                 compared[place] = partition
         for name, number in sorted(replaced | replaced_logs(self._session, compared)):
             del saved[name, number]
-            self.gaps.append(
+            text = (
                 f"the log of {name}:{number} was truncated or replaced, and is saved anew; "
                 f"point {self._earlier[name][0]} has the earlier records"
             )
+            self._gaps.append(PointGap(topic=name, text=text))
         return saved
 
     def _damaged(self, saved: Mapping[TopicPartition, SavedPartition]) -> set[TopicPartition]:
@@ -328,28 +349,34 @@ class PointRun:
             self._session.front_end.warn(f"{damage.message}; its partitions are saved anew")
         return {place for place in saved if any(extent["object"] in faults for extent in saved[place]["extents"])}
 
+    def _is_compacted(self, name: str) -> bool:
+        return is_compacted(self._earlier[name][1]) or is_compacted(self.source.topics[name])
+
     def _outdated(self, saved: Mapping[TopicPartition, SavedPartition]) -> set[TopicPartition]:
-        """Return the compacted partitions that may have lost an unsaved tombstone, or whose saved records are mostly
-        superseded. Half of the tombstones' lifetime is left for this run."""
-        topics, sizes, outdated = self.source.topics, {}, set()
-        compacted = {
-            name for name, (_, topic) in self._earlier.items() if is_compacted(topic) or is_compacted(topics[name])
-        }
-        grown = [
-            place for place in saved if place[0] in compacted and self.ranges[place].end > saved[place]["end_offset"]
-        ]
-        keep_going(self._session)
-        with suppress(AccessDenied):
-            sizes = leader_sizes(self._session.cluster, grown, self._session.deadline) if grown else {}
-        for place in grown:
+        """Return the compacted partitions that may have lost an unsaved tombstone. Half of the tombstones' lifetime is
+        left for this run."""
+        outdated = set()
+        for place, partition in saved.items():
             point_id, earlier = self._earlier[place[0]]
-            lifetime_ms = min(
-                int(topic["effective"].get("delete.retention.ms", 0)) for topic in (earlier, topics[place[0]])
-            )
-            is_large = place in sizes and total_bytes(saved[place]["extents"]) > 2 * sizes[place] + _SUPERSEDED_BYTES
-            if is_large or now_ms() - point_time_ms(point_id) > lifetime_ms / 2:
-                outdated.add(place)
+            if self._is_compacted(place[0]) and self.ranges[place].end > partition["end_offset"]:
+                topics = earlier, self.source.topics[place[0]]
+                lifetime_ms = min(int(topic["effective"].get("delete.retention.ms", 0)) for topic in topics)
+                if now_ms() - point_time_ms(point_id) > lifetime_ms / 2:
+                    outdated.add(place)
         return outdated
+
+    def _due_for_comparison(
+        self, saved: Mapping[TopicPartition, SavedPartition]
+    ) -> dict[TopicPartition, SavedPartition]:
+        """Return the compacted partitions whose saved records this run compares with the log, so that a value which
+        compaction has removed does not pass from point to point."""
+        return {
+            place: partition
+            for place, partition in saved.items()
+            if partition["extents"] and self._is_compacted(place[0])
+            if total_bytes(partition["extents"]) <= _ALWAYS_COMPARED_BYTES
+            or now_ms() - partition.get("compared_ms", 0) >= _COMPARISON_INTERVAL_MS
+        }
 
 
 def _events(session: Session, arguments: CreateArguments) -> RunningAction:
@@ -358,9 +385,12 @@ def _events(session: Session, arguments: CreateArguments) -> RunningAction:
         point = yield from run.events()
     except DeadlineExceeded as error:  # the outcome is known, unlike that of other steps
         raise OperationFailed(f"no point was added: {error.message}", error.hint) from error
-    failing = run.gaps if arguments.get("fail_on_gaps") else ()
+    failing = {gap["text"] for gap in point["gaps"]} if arguments.get("fail_on_gaps") else set()
     for sentence in point["warnings"]:
-        yield Remains(warning("backup-gap", sentence, run.advice.get(sentence, "")), sentence in failing)
+        if sentence in failing:
+            yield unmet_remains(warning("records-unsaved", sentence, run.advice.get(sentence, "")), session)
+        else:
+            yield Remains(warning("backup-gap", sentence, run.advice.get(sentence, "")), fails=False)
     for sentence in point["failures"]:
         yield unmet_remains(warning("backup-incomplete", sentence), session)
     sentence = (

@@ -325,9 +325,9 @@ def _last_point_commands(topic_ids: Mapping[str, str | None], url: str) -> dict[
 
 def with_restores(plan: Plan, session: Session) -> Plan:
     """Return the plan in which each undo of a deletion is the restore of the deletion's point."""
-    from logctl.services.backup.admin.application_warnings import application_warnings
     from logctl.services.backup.admin.restore_advice import replace_command
     from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
+    from logctl.services.backup.admin.service_topics import service_plans
     from logctl.services.backup.admin.successors import namesake_warnings, points_until, undo_source
 
     steps: list[Step] = []
@@ -360,7 +360,8 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         changes |= {change.resource: change for change in restore.changes}
         warnings += (entry._replace(kind=NOT_UNDONE) for entry in planner.left_out)
         warnings += (entry for entry in restore.consequences if entry not in planner.left_out)
-        warnings += [*namesakes, *application_warnings(session, store, restore.steps)]
+        warnings += namesakes
+        service_plans(session, store, [restore], warnings, is_foreign=False)
         plan = plan._replace(summary=plan.summary + restore.summary).allowing(*restore.allowed)
     return plan._replace(steps=tuple(steps), changes=tuple(changes.values())).with_consequences(warnings)
 

@@ -20,8 +20,7 @@ _POINTS_SHOWN: Final = 20
 
 
 def backups_of_erased_key(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the points in the configured backup stores that have the topic, with the commands that remove the values.
-    A point reuses the records of the point before it, so deleting these points is not enough."""
+    """Yield the points in the backup stores that have the topic, with the command that removes the values."""
     for url in filter(None, backup_stores(session.target, session.connection_settings)):
         yield from _points_in(url, plan, session)
 
@@ -34,22 +33,16 @@ def _points_in(url: str, plan: Plan, session: Session) -> Iterator[Consequence]:
     holders = [point for point in points if topic in point["topics"]]
     if not (names := [*(point["id"] for point in holders), *damaged]):
         return
-    message = (
-        f"{counted(len(names), 'backup point')} in {store.url} may hold the values, and later points inherit them "
-        f"until a full backup of the topic: {join_names(names)}"
-    )
+    message = f"{counted(len(names), 'backup point')} in {store.url} may hold the values: {join_names(names)}"
 
     def command(verb: str, **arguments: object) -> Command:
         return find("backup", verb).advised({**store_arguments(session, location), **arguments})
 
-    steps = [f"run {command('create', topics=[topic], full=True)}"]
-    if any(len(point["topics"]) > 1 for point in holders):
-        steps.append("run your regular backup, because the old points also hold other topics")
-    steps.append(
-        f"run {command('prune', points=names[:_POINTS_SHOWN])}, with a further --point for each other point of the "
-        "topic that is older than the full one"
+    advice = (
+        "to remove the values, wait for a regular backup, for partitions above 4 MiB a day later, then run "
+        f"{command('prune', points=names[:_POINTS_SHOWN])}, with a further --point for each other point of the topic "
+        "before that backup; erase the key again after a restore of an old point"
     )
-    advice = f"to remove the values, {', then '.join(steps)}; erase the key again after a restore of an old point"
     yield warning("backups-remain", message, advice, topic=topic, points=names)
 
 

@@ -39,8 +39,8 @@ def has_used_registry(points: Sequence[Point], topics: Iterable[str]) -> bool:
 
 def replaced_topics(
     store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic]
-) -> Iterator[tuple[str, bool, TopicSource | None]]:
-    """Yield a warning for each topic that was created again since its last point, other than by a restore,
+) -> Iterator[tuple[str, str, bool, TopicSource | None]]:
+    """Yield each topic that was created again since its last point, other than by a restore, with a warning,
     whether the earlier topic was deleted unsaved, and the last topic of that name that had records."""
     for name, topic in topics.items():
         last = _last_needed_point(points, name)
@@ -57,12 +57,13 @@ def replaced_topics(
         if count != 0:
             earlier = "the earlier topic" + (f" with {counted(count, 'record')}" if count else "")
             yield (
+                name,
                 f"{sentence}; point {offered['id']} has {earlier}",
                 not last["deletion"],
                 whole_topic(offered["id"], name),
             )
         elif not last["deletion"]:
-            yield f"{sentence}; the earlier topic was empty at its last point, {last['id']}", True, None
+            yield name, f"{sentence}; the earlier topic was empty at its last point, {last['id']}", True, None
 
 
 def deleted_topics(points: Sequence[Point], absent: Iterable[str]) -> Iterator[str]:

@@ -13,7 +13,11 @@ class ListedPoint(TypedDict):
     time_ms: int
     age_ms: int
     cluster_id: str
-    state: Annotated[str, "complete, incomplete, or deletion for a point that was made before a deletion"]
+    state: Annotated[
+        str,
+        "complete; gap if records are in no point; incomplete if a topic, group or the registry could not be read; "
+        "or deletion for a point that was made before a deletion",
+    ]
     topic_count: int
     topics: list[str]
     records: Annotated[int, "the most records that a restore of the point writes"]

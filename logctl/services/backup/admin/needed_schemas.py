@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from itertools import islice
 from typing import Final
 from uuid import UUID
 
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.schemas.registry_client import RegisteredVersion, context_of
 from logctl.services.backup.admin.restore_records import PartitionRecords
+from logctl.services.backup.admin.saved_records import saved_batches
+from logctl.services.backup.model.points import SavedTopic
 from logctl.services.backup.model.selection import TopicSource, select_topic
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.registry.admin.export_folder import ExportedSubject
 from logctl.services.registry.admin.subjects import VersionKey
 from logctl.services.registry.model.state import LATEST
-from logctl.wire.records import NewRecord
+from logctl.wire.records import NewRecord, Record
 
 _PREFIX_BYTES: Final = 5
 
@@ -31,8 +34,7 @@ def needed_subjects(
     versions = [entry for subject in subjects for entry in subject.versions]
     ids, named = {entry.id for entry in versions}, []
     for source in sources:
-        uses = (use for record in _records(store, source) for use in _schema_ids(record))
-        for part, schema_id in {use for use in uses if use[1] is None or use[1] in ids}:
+        for part, schema_id in {use for use in schema_uses(store, source) if use[1] is None or use[1] in ids}:
             holders = [entry for entry in versions if schema_id in (None, entry.id)]
             own = f"{source['topic']}-{part}"
             named += [entry for entry in holders if entry.subject == context_of(entry.subject) + own] or holders
@@ -61,6 +63,20 @@ def _with_references(named: Iterable[RegisteredVersion], subjects: Iterable[Expo
     return keys
 
 
+def schema_uses(store: BackupStore, source: TopicSource) -> Iterator[tuple[str, int | None]]:
+    """Yield 'key' or 'value' with the schema id of that part of each record, or with None for a guid."""
+    return (use for record in _records(store, source) for use in _schema_ids(record))
+
+
+def uses_schemas(store: BackupStore, topic: SavedTopic) -> bool:
+    """Return whether a record has a schema id in the first batch of a partition's oldest or newest extent."""
+    ends = (partition["extents"][at:][:1] for partition in topic["partitions"] for at in (0, -1))
+    firsts = (
+        record for extents in ends for batch in islice(saved_batches(store, extents), 1) for record in batch.records()
+    )
+    return any(any(_schema_ids(record)) for record in firsts)
+
+
 def _records(store: BackupStore, source: TopicSource) -> Iterator[NewRecord]:
     topic = select_topic(source, store.index)
     for number in range(len(topic.saved["partitions"])):
@@ -68,8 +84,7 @@ def _records(store: BackupStore, source: TopicSource) -> Iterator[NewRecord]:
             yield from batch.new_records()
 
 
-def _schema_ids(record: NewRecord) -> Iterator[tuple[str, int | None]]:
-    """Yield 'key' or 'value' with the schema id of that part, or with None for a guid."""
+def _schema_ids(record: NewRecord | Record) -> Iterator[tuple[str, int | None]]:
     for part, data in (("key", record.key), ("value", record.value)):
         if record.headers and (header := id_header(record.headers, part)) is not None:
             with suppress(ValueError):

@@ -12,6 +12,7 @@ from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.common.advice import Command
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint
 from logctl.services.backup.model.points import Extent, Point, point_time_ms
@@ -27,6 +28,21 @@ def list_points(store: BackupStore, patterns: Sequence[str]) -> View:
     return POINTS.view(rows, damaged, url=store.url)
 
 
+def _state(point: Point) -> str:
+    if point["failures"]:
+        return "incomplete"
+    return "deletion" if point["deletion"] else "gap" if point.get("gaps") else "complete"
+
+
+def _lacks_of_newest(points: Sequence[Point]) -> dict[str, LogctlError]:
+    """Return what the newest regular point lacks, by the point's id."""
+    newest = next((point for point in reversed(points) if not point["deletion"]), None)
+    if newest is None or not (lacks := newest["failures"] + [gap["text"] for gap in newest.get("gaps", ())]):
+        return {}
+    message = f"the newest point, {newest['id']}, lacks something: {join_names(lacks, 5)}"
+    return {newest["id"]: OperationFailed(message, "remove the cause; the next whole point ends this finding")}
+
+
 def _listed(point: Point) -> ListedPoint:
     time_ms = point_time_ms(point["id"])
     return ListedPoint(
@@ -34,7 +50,7 @@ def _listed(point: Point) -> ListedPoint:
         time_ms=time_ms,
         age_ms=max(0, now_ms() - time_ms),
         cluster_id=point["cluster_id"],
-        state="incomplete" if point["failures"] else "deletion" if point["deletion"] else "complete",
+        state=_state(point),
         topic_count=len(point["topics"]),
         topics=sorted(point["topics"]),
         records=point["records"],
@@ -79,7 +95,7 @@ class PointChecker:
 
 def verify_store(session: Session, store: BackupStore, max_age_ms: float | None, read_last_ms: float | None) -> View:
     points, damaged = store.points()
-    last = next((row for row in map(_listed, reversed(points)) if row["state"] == "complete"), None)
+    last = next((row for row in map(_listed, reversed(points)) if row["state"] in ("complete", "gap")), None)
     checker = PointChecker(store, None if read_last_ms is None else now_ms() - read_last_ms)
     with session.front_end.progress() as show:
         findings = [*damaged.items(), *checker.damage([point["id"] for point in points], show)]
@@ -107,6 +123,7 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None,
     last_ms = last["time_ms"] if last else None
     view = FAULTS.view(
         faults,
+        {} if faults else _lacks_of_newest(points),
         url=store.url,
         points=len(points),
         read_bytes=checker.read_bytes,

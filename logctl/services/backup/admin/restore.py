@@ -11,6 +11,7 @@ from logctl.admin.acls.acls import Grant
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
@@ -22,18 +23,18 @@ from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, matching, require_matches
 from logctl.common.times import parse_time_ms
-from logctl.services.backup.admin.application_warnings import application_warnings, service_topic_warnings
 from logctl.services.backup.admin.gaps import has_used_registry
 from logctl.services.backup.admin.location import StoreOptions, open_backups
-from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
 from logctl.services.backup.admin.restore_advice import replace_command, restore_command
 from logctl.services.backup.admin.restore_room import room_warnings
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
+from logctl.services.backup.admin.restrictions import reader_warnings, restrictions_plan
+from logctl.services.backup.admin.service_topics import service_plans, service_topic_warnings
 from logctl.services.backup.admin.successors import ReplaceCommand, namesake_warnings, preferred_source
-from logctl.services.backup.model.points import Point, PointIndex, SavedTopic, point_time_ms
+from logctl.services.backup.model.points import Point, PointIndex, SavedTopic
 from logctl.services.backup.model.selection import TopicSource, around, existing_topics, namesakes, source_of
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
@@ -92,24 +93,25 @@ class RestoreRequest(NamedTuple):
             kept_id = self._target_id(session, source["topic"]) if self.replace else None
             warnings += _source_warnings(points, source)
             warnings += namesake_warnings(store, points, source, self._replace_command(session), kept_id)
-        warnings += application_warnings(session, store, [step for plan in plans for step in plan.steps])
+        is_foreign = points[-1]["cluster_id"] != session.cluster.cluster_id
+        precautions = service_plans(session, store, plans, warnings, is_foreign=is_foreign)
         title = plans[0].title if len(plans) == 1 else f"restore {counted(len(plans), 'topic')}"
         if refused:
             title = f"restore {len(plans)} of {len(plans) + len(refused)} topics"
-        last_used = max(source["following"] or source["base"] for source in sources)
-        schemas = self._schemas(session, store, points, last_used, accepted)
-        if self.schemas and plans:
-            warnings += _stale_schema_warnings(session, points, last_used)
+        schemas = self._schemas(session, store, points, sources, accepted)
         # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
         needed = tuple(change.resource for change in schemas.changes[:1])
-        plans = [
-            plan._replace(steps=tuple(step._replace(about=step.about + needed) for step in plan.steps))
-            for plan in plans
-        ]
+        plans = [_with_needs(plan, needed, points) for plan in plans]
+        # A repeated restore only compares a finished topic, so little time must lie between it and its precaution.
+        guarded = {resource for plan in precautions for step in plan.steps for resource in step.about}
+        plans.sort(key=lambda plan: any(change.resource in guarded for change in plan.changes))
         access = list(self._access(store, points, until_ms))
-        if plans and (new_name := self.options.name) and new_name != names[0]:
-            restored = (rule for operation in access if isinstance(operation, Grant) for rule in operation.rules)
-            session.deadline.renew()
+        restored = [rule for operation in access if isinstance(operation, Grant) for rule in operation.rules]
+        session.deadline.renew()
+        if is_foreign and (saved := _index_with("acls", store, points, until_ms)):
+            written = {name: self.options.name or name for name in planned}
+            precautions.append(restrictions_plan(session, saved, written, restored))
+        elif plans and (new_name := self.options.name) and new_name != names[0]:
             warnings += reader_warnings(session, names[0], new_name, restored)
         if any(isinstance(operation, Grant) for operation in access):
             warnings.append(
@@ -119,7 +121,7 @@ class RestoreRequest(NamedTuple):
                     f"{Command('acl list')}, or leave out --acls if state files declare your ACLs",
                 )
             )
-        ready = map(ReadyPlan, (Plan(title).with_consequences(warnings), schemas, *plans))
+        ready = map(ReadyPlan, (Plan(title).with_consequences(warnings), schemas, *plans, *precautions))
         combined = CombinedOperation(title, (*ready, *access))
         session.deadline.renew()
         return PartialRestore(combined, refused) if refused else combined
@@ -253,29 +255,27 @@ class RestoreRequest(NamedTuple):
         session: Session,
         store: BackupStore,
         points: Sequence[Point],
-        last_used: str,
         sources: Sequence[TopicSource],
+        accepted: Sequence[TopicSource],
     ) -> Plan:
-        """Plan the import of the first schemas that were saved with or after the records, or else of the last ones."""
-        before, after = around([point for point in points if "schemas" in point["parts"]], point_time_ms(last_used) - 1)
-        if (
-            not self.schemas
-            or (point := after or before) is None
-            or not store.index(point["id"])["schemas"]["subjects"]
+        if not (
+            self.schemas
+            and any("schemas" in point["parts"] or has_used_registry((), point["cluster_topics"]) for point in points)
         ):
             return Plan("no schemas")
         from logctl.services.backup.admin.schemas import schema_plan
 
-        return schema_plan(session, store, point, sources if self.topics or self.exclude or self.options.name else None)
+        last_used = max(source["following"] or source["base"] for source in sources)
+        is_whole = not (self.topics or self.exclude or self.options.name)
+        return schema_plan(session, store, points, last_used, accepted, is_whole=is_whole)
 
     def _access(self, store: BackupStore, points: Sequence[Point], until_ms: int | None) -> Iterator[Operation]:
         """Yield the changes of quotas and ACLs. They come last, because they could slow or lock out the restore."""
 
         def index_with(part: str) -> PointIndex:
-            before, after = around([point for point in points if part in point["parts"]], until_ms)
-            if (point := before or after) is None:
+            if (index := _index_with(part, store, points, until_ms)) is None:
                 raise NotFound(f"--{part}: no point has saved any", f"leave out --{part}")
-            return store.index(point["id"])
+            return index
 
         if self.quotas and (quotas := index_with("quotas")["quotas"]):
             saved = tuple(Quota(subject_from(quota["entity"]), quota["limits"]) for quota in quotas)
@@ -284,24 +284,37 @@ class RestoreRequest(NamedTuple):
             yield Grant(tuple(Rule(**acl) for acl in acls))
 
 
-def _stale_schema_warnings(session: Session, points: Sequence[Point], last_used: str) -> Iterator[Consequence]:
-    """Yield a warning if the records of another cluster were saved after its schemas, or without any."""
-    used = next(point for point in points if point["id"] == last_used)
-    with_schemas = [point["id"] for point in points if "schemas" in point["parts"]]
-    is_other_cluster = used["cluster_id"] != session.cluster.cluster_id
-    if (
-        is_other_cluster
-        and max(with_schemas, default="") < last_used
-        and has_used_registry(points, used["cluster_topics"])
-    ):
-        saved = f"the last saved schemas are from point {with_schemas[-1]}" if with_schemas else "no point has schemas"
-        yield (
-            warning(
-                "saved-schemas-stale",
-                f"{saved}, so consumers cannot decode records whose schemas were registered later; if the store has "
-                "the registry's topic, restore that topic with --topic NAME --replace while the registry is stopped",
-            )
+def _index_with(part: str, store: BackupStore, points: Sequence[Point], until_ms: int | None) -> PointIndex | None:
+    """Return the index of the last point until that time which has the part, or else of the first one after it."""
+    before, after = around([point for point in points if part in point["parts"]], until_ms)
+    return store.index(point["id"]) if (point := before or after) else None
+
+
+def _with_needs(plan: Plan, needed: tuple[Resource, ...], points: Sequence[Point]) -> Plan:
+    """Return a topic's plan, whose step is also about the `needed` resources, and has what the backups lack."""
+    steps = (
+        step._replace(
+            about=step.about + needed,
+            arguments={**step.arguments, "lacks": list(_lacks(points, step.arguments["source"]))},
         )
+        for step in plan.steps
+    )
+    return plan._replace(steps=tuple(steps))
+
+
+def _lacks(points: Sequence[Point], source: TopicSource) -> Iterator[str]:
+    """Yield a sentence for the records which the topic had at the restore's time, and which no point has."""
+    name, by_id = source["topic"], {point["id"]: point for point in points}
+    if following := by_id.get(source["following"]):
+        gaps = following.get("gaps", ()) if source["base"] else ()
+        yield from (gap["text"] for gap in gaps if gap["topic"] == name)
+    elif source["until_ms"] is None and "end_offsets" not in source and source["base"] in by_id:
+        for held in by_id[source["base"]].get("held_back", ()):
+            if held["topic"] == name:
+                yield f"an open transaction kept partition {held['partition']} from offset {held['offset']} on unsaved"
+        later = (point for point in points if point["id"] > source["base"])
+        failures = [text for point in later for text in point["failures"] if text.startswith(f"topic {name} ")]
+        yield from (f"the restore ends at point {source['base']}, because later {text}" for text in failures[-1:])
 
 
 def _may_concern(sentence: str, topic: str) -> bool:
@@ -322,10 +335,7 @@ def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[C
     later = [point for point in points if point["id"] > used[-1]["id"]]
     successor = next((point["id"] for point in later if name in point["topics"]), None)
     if source["until_ms"] is None:
-        failures = [text for point in later for text in point["failures"] if text.startswith(f"topic {name} ")]
-        for text in failures[-1:]:
-            message = f"the restore ends at point {source['base']}, because later {text}"
-            yield warning("restore-ends-early", message, topic=name)
+        yield from (warning("restore-ends-early", text, topic=name) for text in _lacks(points, source))
     elif successor and not source["following"]:
         yield warning(
             "namesake-not-restored",

@@ -70,12 +70,20 @@ def replacement_sentence(topic: Topic, held: Sequence[Range], partition_count: i
     return f"first save the existing topic (up to {records}) and {removal}; its records follow the restored records"
 
 
-def in_place_warnings(
-    session: Session, topic: Topic, saved: SavedTopic, final: Mapping[str, str | None]
-) -> Iterator[Consequence]:
+def fewer_replicas(topic: Topic, saved: SavedTopic) -> Consequence:
+    """Return the harm of a restore into an existing topic with fewer replicas than the saved topic had."""
+    name, factor = topic.name, saved["replication_factor"]
+    return warning(
+        "restore-keeps-replicas",
+        f"topic {name} exists with replication factor {topic.replication_factor}, but was saved with {factor}",
+        f"first run {Command(t'topic alter {name} --replication-factor {factor}')}",
+        topic=name,
+    )
+
+
+def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str | None]) -> Iterator[Consequence]:
     """Yield how a topic that is filled or replaced differs from the saved topic. `final`: the changes of settings."""
     name, count = topic.name, len(saved["partitions"])
-    factor = min(saved["replication_factor"], len(session.cluster.brokers))
     if len(topic.partitions) != count:
         yield (
             warning(
@@ -86,17 +94,6 @@ def in_place_warnings(
                 topic=name,
                 partitions=count,
             )
-        )
-    if topic.replication_factor < factor and len(topic.partitions) <= count:
-        least = saved["configs"].get("min.insync.replicas")
-        commands = str(Command(t"topic alter {name} --replication-factor {factor}"))
-        if least and int(least) <= factor:
-            commands += f" and {Command(t'config set --topic {name} min.insync.replicas={least}')}"
-        yield warning(
-            "restore-keeps-replicas",
-            f"topic {name} keeps its replication factor {topic.replication_factor}",
-            f"after the restore, run {commands}",
-            topic=name,
         )
     own = unmarked(topic.configs or {})
     if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:

@@ -96,6 +96,7 @@ class RestoreArguments(TypedDict):
     continues: NotRequired[bool]  # so does a topic with only the first records, and no entry of a restore
     replace: NotRequired[bool]
     replace_command: NotRequired[str]
+    lacks: NotRequired[list[str]]  # records of the topic that its backups have missed
     raised_from: NotRequired[dict[str, str]]  # the retention limits that would have deleted the records
 
 
@@ -303,6 +304,9 @@ class _TopicRestore:
         if expired:
             message = f"the retention of topic {self._name} has already deleted up to {counted(expired, 'record')}"
             yield unmet_remains(warning("restore-expired", message, topic=self._name), self._session)
+        for text in arguments.get("lacks", ()):
+            message = f"topic {self._name} lacks records: {text}"
+            yield unmet_remains(warning("restore-incomplete", message, topic=self._name), self._session)
         for message in self._skipped:
             yield Remains(warning(BACKUP_DAMAGED, f"topic {self._name} lacks records: {message}"), fails=True)
         if not self._skipped:

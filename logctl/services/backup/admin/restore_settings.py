@@ -36,7 +36,7 @@ from logctl.client.description import description_of
 from logctl.client.positions import offsets_request
 from logctl.client.validation import may_validate
 from logctl.common.advice import Command
-from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, Declined, LogctlError
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.retention import age_and_size, limits_for
@@ -117,6 +117,12 @@ class SettingsChoice:
             if not (error := self._refusal({**configs, **raised})):
                 break
         self.raised_from = {name: values[name] for name in raised}
+        if error and error.kafka_name == "INVALID_REPLICATION_FACTOR":
+            brokers = len(self._session.cluster.brokers)
+            raise Declined(
+                f"topic {self._name} cannot get {self._shape['replication_factor']} replicas: {error.message}",
+                f"add brokers, or accept fewer with {Command(t'backup restore --replication-factor {brokers}')}",
+            )
         if error:
             if error.kafka_name in _OBJECTIONS:
                 replacing = Command("backup restore --config NAME=VALUE")

@@ -32,6 +32,7 @@ from logctl.services.backup.admin.joining import content_of
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.admin.replacing import refuse_producers
 from logctl.services.backup.admin.restore_advice import (
+    fewer_replicas,
     in_place_warnings,
     replace_command,
     replace_hint,
@@ -138,6 +139,8 @@ class TopicPlanner:
         self._check_consumers(groups | readers, protection)
         kept = existing if existing and len(existing.partitions) <= self._content.partition_count else None
         topic, choice = self._final_topic(kept)
+        if kept and is_taken_over and kept.replication_factor < self.saved["replication_factor"]:
+            self._warnings += () if self._options.replication_factor else [fewer_replicas(kept, self.saved)]
         interim = self._interim_configs(choice, topic, protection) if is_taken_over or not existing else {}
         arguments = RestoreArguments(
             store=location,
@@ -162,7 +165,7 @@ class TopicPlanner:
             refuse_producers(session, existing, self._content.partition_count, protection)
         if existing and is_taken_over:
             changes = {} if is_unfinished(existing, self._ledger) else final_changes(arguments)
-            self._warnings += in_place_warnings(session, existing, self.saved, changes)
+            self._warnings += in_place_warnings(existing, self.saved, changes)
         elif existing:
             self._warnings += _other_settings(existing, topic["configs"])
         if is_taken_over or not existing:
@@ -380,7 +383,7 @@ class TopicPlanner:
     def _final_topic(self, kept: Topic | None) -> tuple[CreateTopicArguments, SettingsChoice]:
         """Return the topic as the restore leaves it. `kept`: the existing topic, unless that topic is deleted."""
         saved, name, options = self.saved, self._name, self._options
-        factor = options.replication_factor or min(saved["replication_factor"], len(self._session.cluster.brokers))
+        factor = options.replication_factor or saved["replication_factor"]
         factor = kept.replication_factor if kept else factor
         shape = CreateTopicArguments(
             name=name,
@@ -391,17 +394,8 @@ class TopicPlanner:
         )
         choice = SettingsChoice(self._session, shape, self._existing)
         configs = choice.saved_configs(saved)
-        if factor < saved["replication_factor"]:
-            if not kept:
-                self._warnings.append(
-                    warning(
-                        "restore-lowers-replicas",
-                        f"restored topics get replication factor {factor} in place of {saved['replication_factor']}",
-                        replication_factor=factor,
-                    )
-                )
-            if int(configs.get("min.insync.replicas", 0)) > factor:
-                configs["min.insync.replicas"] = str(factor)
+        if int(configs.get("min.insync.replicas", 0)) > factor > 0 and factor < saved["replication_factor"]:
+            configs["min.insync.replicas"] = str(factor)
         configs = {
             key: value for key, value in {**configs, **options.configs}.items() if options.configs.get(key) != ""
         }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -17,17 +17,23 @@ from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.system.folders import state_home
 from logctl.common.system.private_folders import make_private_folder
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource
-from logctl.services.backup.admin.needed_schemas import needed_subjects
-from logctl.services.backup.model.points import Point
-from logctl.services.backup.model.selection import TopicSource
+from logctl.services.backup.admin.gaps import has_used_registry
+from logctl.services.backup.admin.needed_schemas import needed_subjects, schema_uses
+from logctl.services.backup.admin.saved_records import saved_records
+from logctl.services.backup.model.points import Point, extents_of, point_time_ms
+from logctl.services.backup.model.selection import TopicSource, around
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport, export_path, write_export
 from logctl.services.registry.admin.exporting import read_registry
 from logctl.services.registry.admin.import_plan import ImportSchemas
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE
 from logctl.services.registry.admin.subjects import DELETED, renewing_progress, version_states
+from logctl.services.registry.model.records import UnusableRecord
+from logctl.services.registry.model.state import RegistryState
 from logctl.services.registry.plugin import REGISTRY
 
+_NO_SCHEMAS: Final = Plan("no schemas")
 _WITHOUT: Final = "add --no-schemas to restore records whose schema ids may be unknown, or mean other schemas"
 
 
@@ -46,19 +52,97 @@ def saved_schemas(session: Session, warn: Callable[[str], None]) -> dict[str, An
     return {"subjects": subjects, "settings": dict(export.settings), "highest_ids": dict(export.highest_ids)}
 
 
-def schema_plan(session: Session, store: BackupStore, point: Point, only_for: Sequence[TopicSource] | None) -> Plan:
-    """Plan the import of a point's schemas: all, or only those that the records of some sources need."""
-    export = _export_of(store.index(point["id"])["schemas"])
-    is_source = point["cluster_id"] == session.cluster.cluster_id
+def schema_plan(
+    session: Session,
+    store: BackupStore,
+    points: Sequence[Point],
+    last_used: str,
+    sources: Sequence[TopicSource],
+    *,
+    is_whole: bool,
+) -> Plan:
+    """Plan the import of the first schemas that were saved with or after the records, or else of the last ones.
+    `is_whole`: all schemas are imported, not only those that the sources' records need."""
+    is_source = points[-1]["cluster_id"] == session.cluster.cluster_id
+    point = _chosen([point for point in points if "schemas" in point["parts"]], last_used)
+    saved = None if point is None else _export_of(store.index(point["id"])["schemas"])
+    if is_source or (point is not None and point["id"] >= last_used):
+        return _plan(session, store, saved, None if is_whole else sources, is_source=is_source)
+    with_topic = _chosen([one for one in points if _registry_topic(one)], last_used)
+    if with_topic and _registry_topic(with_topic) in [source["topic"] for source in sources]:
+        return _NO_SCHEMAS  # the registry's own topic is restored
+    if with_topic and (point is None or with_topic["id"] > point["id"]):
+        point, saved = with_topic, _from_topic(store, with_topic)
+    plan = _plan(session, store, saved, None if is_whole else sources, is_source=False)
+    if point is not None and point["id"] >= last_used:
+        return plan
+    known = {entry.id for subject in (saved.subjects if saved else ()) for entry in subject.versions}
+    return plan.with_consequences(_lost_ids(store, sources, known))
+
+
+def _chosen(points: Sequence[Point], last_used: str) -> Point | None:
+    before, after = around(points, point_time_ms(last_used) - 1)
+    return after or before
+
+
+def _registry_topic(point: Point) -> str | None:
+    return next((name for name in point["topics"] if has_used_registry((), [name])), None)
+
+
+def _from_topic(store: BackupStore, point: Point) -> RegistryExport:
+    """Return the schemas in the saved topic of a registry."""
+    state, topic = RegistryState(), store.index(point["id"])["topics"][_registry_topic(point) or ""]
+    for record in saved_records(store, extents_of([topic])):
+        with suppress(UnusableRecord):  # the registry skips such a record too
+            state.apply(record.key, record.value)
+
+    def settings(subject: str | None) -> dict[str, str | None]:
+        return {COMPATIBILITY: state.configs.get(subject, {}).get("compatibilityLevel"), MODE: state.modes.get(subject)}
+
+    subjects = {
+        name: {
+            "settings": settings(name),
+            "deleted": [number for number, version in versions.items() if version.deleted],
+            "versions": [
+                {**one.content.as_json(), "version": number, "id": one.id} for number, one in sorted(versions.items())
+            ],
+        }
+        for name, versions in sorted(state.subjects.items())
+    }
+    return _export_of(
+        {"subjects": subjects, "settings": settings(None), "highest_ids": {"": state.highest_possible_id}}
+    )
+
+
+def _lost_ids(store: BackupStore, sources: Sequence[TopicSource], known: Collection[int]) -> Iterator[Consequence]:
+    for source in sources:
+        if ids := sorted({one for _, one in schema_uses(store, source) if one} - set(known)):
+            message = (
+                f"records of topic {source['topic']} have the schema id {join_names(ids, 5)}, which no backup holds; "
+                "a registry can give that id to another schema, and the records then decode wrongly"
+            )
+            advice = f"first import the schemas from the original registry with {Command('schema import DIR')}"
+            yield warning("schema-ids-lost", message, advice, topic=source["topic"], ids=ids[:100])
+
+
+def _plan(
+    session: Session,
+    store: BackupStore,
+    export: RegistryExport | None,
+    only_for: Sequence[TopicSource] | None,
+    *,
+    is_source: bool,
+) -> Plan:
+    """Plan the import of all schemas, or only of those that the records of some sources need."""
+    if export is None or not export.subjects:
+        return _NO_SCHEMAS
     if only_for is None:
         return _import_plan(session, export, is_source=is_source)
     with suppress(UsageError, OperationFailed, AccessDenied):  # these matter only for the needed versions
         if not (whole := _import_plan(session, export, is_source=is_source)).steps:
             return whole  # without decoding any record
     needed = needed_subjects(store, only_for, export.subjects)
-    plan = (
-        _import_plan(session, export._replace(subjects=needed), is_source=is_source) if needed else Plan("no schemas")
-    )
+    plan = _import_plan(session, export._replace(subjects=needed), is_source=is_source) if needed else _NO_SCHEMAS
     if others := sum(len(entry.versions) for entry in export.subjects) - sum(len(entry.versions) for entry in needed):
         session.front_end.note(f"left out: {counted(others, 'saved schema version')} that no restored record needs")
     return plan

@@ -39,8 +39,9 @@ from logctl.common.errors import AccessDenied, Cancelled, LogctlError, Operation
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
-from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
+from logctl.services.backup.model.points import PointGap, PointIndex, SavedGroup, SavedPartition, SavedTopic
 from logctl.services.backup.model.store import BackupStore
+from logctl.services.mirror.model.acl_safeguards import denies_without_acl
 from logctl.services.registry.plugin import REGISTRY
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
 from logctl.wire.closed_topics import SEAL_SETTINGS
@@ -227,13 +228,13 @@ class BackupSource:
                 return stable, held_back
             backoff.pause(patience)
 
-    def gap_warnings(self) -> list[str]:
-        """Return a warning for each gap, except where Kafka Streams has purged records that it had consumed."""
+    def unsaved_records(self) -> list[PointGap]:
+        """Return the gaps, except where Kafka Streams has purged records that it had consumed."""
         firsts, purged = {place: first for place, first, _ in self.gaps}, set()
         self._deadline.renew()
         with suppress(LogctlError):  # a gap of unknown cause is reported
             purged = purged_partitions(self._cluster, firsts, self._deadline) if firsts else set()
-        return [sentence for place, _, sentence in self.gaps if place not in purged]
+        return [PointGap(topic=place[0], text=sentence) for place, _, sentence in self.gaps if place not in purged]
 
     def note_hidden(self) -> None:
         """Add hidden topics and groups to `left_out` if this user may not describe every name. Brokers omit those from
@@ -253,6 +254,8 @@ class BackupSource:
             rules = list_rules(self._cluster, Filter(), self._deadline)
             temporary = temporary_rules(rules)
             index["acls"] = [rule._asdict() for rule in rules if rule not in temporary]
+            if denies_without_acl(self._cluster, self._deadline):
+                index["denies_without_acl"] = True
         with self._optional("quotas"):
             quotas = list_quotas(self._cluster, self._deadline)
             index["quotas"] = [{"entity": subject.entity(), "limits": limits} for subject, limits in quotas]

@@ -24,12 +24,13 @@ class Extent(TypedDict):
 
 class SavedPartition(TypedDict):
     """Points with the same `history` have the same record at an offset. `last_crc`: of the source's batch before
-    `end_offset`, or -1."""
+    `end_offset`, or -1. `compared_ms`: when a compacted partition was last compared with its log, or read whole."""
 
     history: str
     end_offset: int
     last_crc: int
     extents: list[Extent]
+    compared_ms: NotRequired[int]
 
 
 class SavedGroup(TypedDict):
@@ -58,6 +59,7 @@ class PointIndex(TypedDict):
     id: str
     topics: dict[str, SavedTopic]
     acls: NotRequired[list[dict[str, str]]]
+    denies_without_acl: NotRequired[bool]
     quotas: NotRequired[list[dict[str, Any]]]
     schemas: NotRequired[dict[str, Any]]
 
@@ -69,6 +71,13 @@ class HeldPartition(TypedDict):
     partition: int
     offset: int
     since_ms: int
+
+
+class PointGap(TypedDict):
+    """Records of a topic that may be in no point. `text` is also among the point's warnings."""
+
+    topic: str
+    text: str
 
 
 class Replacement(TypedDict):
@@ -96,6 +105,7 @@ class Point(TypedDict):
     excluded: NotRequired[list[str]]
     hidden: NotRequired[list[str]]
     held_back: NotRequired[list[HeldPartition]]
+    gaps: NotRequired[list[PointGap]]
     replacement: NotRequired[Replacement]
     records: int
     size_bytes: int

@@ -50,11 +50,13 @@ def test_a_running_reader_that_the_backup_lacks_stops_the_restore(logctl, tmp_pa
             assert logctl.writes == []
 
 
-def test_fewer_replicas_lower_the_minimum_of_in_sync_replicas(logctl, tmp_path):
+def test_fewer_replicas_are_taken_only_on_request_and_lower_the_minimum_of_in_sync_replicas(logctl, tmp_path):
     logctl("config set --topic @ min.insync.replicas=2 -y")
     with patch.object(Topic, "replication_factor", 3):  # the backup of a larger cluster
         restore = save_and_delete(logctl, tmp_path)
-    logctl(restore)
+    logctl(restore, code=5)
+    assert logctl.writes == []
+    logctl(f"{restore} --replication-factor 1")
     assert logctl.settings() == {"min.insync.replicas": "1"}
 
 

@@ -139,7 +139,7 @@ def test_the_teams_topics_can_still_be_named(site, tmp_path):
 
 def test_the_owners_point_does_not_take_the_teams_topics_for_deleted(site, tmp_path):
     site.admin(f"backup create --store {tmp_path}")
-    site.owner(f"backup create -C shop --store {tmp_path}")
+    site.owner(f"backup create -C shop --store {tmp_path}", code=4)  # the first point names topics that are hidden
     plan = site.admin(f"backup restore --store {tmp_path} --exclude [a-z]* --dry-run", code=None)
     assert "hold the state of services: _logctl_journal" in " ".join((plan.out + plan.err).split())
 

@@ -58,7 +58,7 @@ def test_the_backup_of_a_prefix_owner_proves_only_deletions_in_the_prefix(site, 
     site.admin(f"backup create --store {tmp_path} --topic shop.* --topic ship")
     site.admin("topic delete shop.gone -y")
     for _ in range(2):
-        site.owner(f"backup create -C shop --store {tmp_path} {selection}")
+        site.owner(f"backup create -C shop --store {tmp_path} {selection}", code=0 if selection else 4)
     site.admin("topic delete ship shop.kept -y")
     shown = text(site.admin(f"backup restore --store {tmp_path} -y"))
     assert "did not exist at the time: shop.gone" in shown

@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import SAVE_FIRST, Plan, Step
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
-from logctl.services.backup.admin import application_warnings, deletions, restore_settings, restore_topic, successors
+from logctl.services.backup.admin import deletions, restore_settings, restore_topic, service_topics, successors
 
 DELETE = Step("topic.delete", "delete", {"name": "orders"})
 TRIM = Step("log.trim", "trim", {"cuts": [("orders", 0, 5)]})
@@ -75,7 +75,7 @@ def test_a_deletion_warns_of_hidden_groups(with_saving, step, options, commands)
 )
 def test_an_undo_names_the_move_back_to_the_chosen_brokers(monkeypatch, with_saving, placed, commands):
     fix_results(monkeypatch, restore_topic, TopicPlanner=SimpleNamespace(plan=lambda _: Plan(""), left_out=[]))
-    fix_results(monkeypatch, application_warnings, application_warnings=[])
+    fix_results(monkeypatch, service_topics, service_plans=[])
     step = Step("backup-topic.restore", "", {"name": "orders", "store": {}, "label": "label", **placed})
     assert commands_in(" ".join(deletions.with_restores(Plan("", steps=(step,)), None).warnings)) == commands
 
@@ -110,6 +110,6 @@ def test_a_group_that_cannot_be_restored_is_not_undone(monkeypatch, with_saving)
     left = warning("group-not-restorable", "group jobs is not restored")
     planner = SimpleNamespace(plan=lambda _: Plan("", consequences=(left,)), left_out=[left])
     fix_results(monkeypatch, restore_topic, TopicPlanner=planner)
-    fix_results(monkeypatch, application_warnings, application_warnings=[])
+    fix_results(monkeypatch, service_topics, service_plans=[])
     step = Step("backup-topic.restore", "", {"name": "orders", "store": {}, "label": "label"})
     assert [entry.kind for entry in deletions.with_restores(Plan("", steps=(step,)), None).consequences] == [NOT_UNDONE]

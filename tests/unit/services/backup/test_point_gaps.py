@@ -34,20 +34,24 @@ def test_a_group_keeps_its_earlier_offsets_unless_it_is_known_to_be_deleted(monk
 
 
 @pytest.mark.parametrize(
-    ("lacks_registry", "parts", "topic", "gaps"),
+    ("lacks_registry", "parts", "topic", "has_ids", "gaps"),
     [
-        (True, ["schemas"], "a", 1),
-        (True, [], "_schemas", 1),
-        (True, [], "connect-configs", 0),
-        (False, ["schemas"], "a", 0),
+        (True, ["schemas"], "a", True, 1),
+        (True, ["schemas"], "a", False, 0),
+        (True, [], "_schemas", False, 1),
+        (True, [], "connect-configs", True, 0),
+        (False, ["schemas"], "a", True, 0),
     ],
 )
-def test_an_unknown_registry_is_a_gap_only_where_one_was_used(run, lacks_registry, parts, topic, gaps):
+def test_an_unknown_registry_is_a_gap_only_where_one_was_used(
+    monkeypatch, run, lacks_registry, parts, topic, has_ids, gaps
+):
+    fix_results(monkeypatch, create, uses_schemas=has_ids)
     run._points, run.source.names, run.source.lacks_registry = [point(parts=parts)], [topic], lacks_registry
-    run.source.failures = []
+    run.source.topics, run.source.failures = {topic: {}}, []
     for run._arguments in {}, {"fail_on_gaps": True}:
         run._warn_of_unsaved_schemas()
-    assert (len(run.gaps), len(run.source.failures)) == (gaps, gaps)
+    assert (len(run.source.warnings), len(run.source.failures)) == (gaps, gaps)
 
 
 def test_a_hidden_topic_is_not_reported_as_deleted(monkeypatch, run):

@@ -9,18 +9,20 @@ from support.fakes.sql_queries import definitions_of, query, restarts_in
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.restoring.replaced import ReplacedTopics
 from logctl.client.names import RULES_TOPIC
 from logctl.common.errors import AccessDenied, UsageError
 from logctl.services.backup.admin import (
-    application_warnings,
     restore,
     restore_advice,
     restore_groups,
     restore_room,
     restore_settings,
     restore_topic,
+    service_topics,
 )
 from logctl.services.backup.admin.location import StoreOptions
+from logctl.services.sql.admin.queries import replaced_topics
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 COPY, TOTALS = query("sales", "billed"), query("sales", "TOTALS", id="CTAS_TOTALS")
@@ -120,26 +122,6 @@ def test_a_querys_checkpoint_is_restored_where_other_commit_metadata_is_dropped(
 
 
 @pytest.mark.parametrize(
-    ("cluster_id", "with_schemas", "topic", "count"),
-    [
-        ("lost", "1", "a", 1),
-        ("lost", "2", "a", 0),
-        ("here", "1", "a", 0),
-        ("lost", "", "_schemas", 1),
-        ("lost", "", "a", 0),
-    ],
-)
-def test_records_of_another_cluster_that_are_newer_than_the_schemas_get_a_warning(
-    cluster_id, with_schemas, topic, count
-):
-    points = [
-        {"id": name, "cluster_id": cluster_id, "cluster_topics": [topic], "parts": ["schemas"] * (name == with_schemas)}
-        for name in "12"
-    ]
-    assert len(list(restore._stale_schema_warnings(fixed_session(), points, "2"))) == count
-
-
-@pytest.mark.parametrize(
     ("sentence", "is_shown"),
     [("topic orders: lost", True), ("topic orders2 was deleted", False), ("schemas failed", True)],
 )
@@ -147,25 +129,16 @@ def test_a_points_problems_are_shown_unless_they_are_about_another_topic(sentenc
     assert restore._may_concern(sentence, "orders") == is_shown
 
 
-@pytest.mark.parametrize(
-    ("brokers", "commands"),
-    [
-        (1, []),
-        (2, ["topic alter orders --replication-factor 2"]),
-        (3, ["topic alter orders --replication-factor 3", "config set --topic orders min.insync.replicas=3"]),
-    ],
-)
-def test_the_advised_replication_never_stops_the_producers(brokers, commands):
-    topic = SimpleNamespace(name="orders", partitions=[0], replication_factor=1, configs={})
-    saved = {"partitions": [0], "replication_factor": 3, "configs": {"min.insync.replicas": "3"}}
-    warnings = restore_advice.in_place_warnings(fixed_session(brokers=range(brokers)), topic, saved, {})
-    assert commands_in(" ".join(entry.sentence for entry in warnings)) == commands
-
-
 def saved_topic(reader, *, records=1, metadata=None):
     extents = [{"first_offset": 0, "records": records}] * records
     groups = {} if metadata is None else {reader.group_id: {"offsets": [(0, 1, metadata)]}}
     return {"id": id_text(1), "effective": {}, "groups": groups, "partitions": [{"extents": extents, "end_offset": 0}]}
+
+
+def query_warnings(saved, groups):
+    restored = {name: service_topics._restored(topic, groups) for name, topic in saved.items()}
+    event = ReplacedTopics({name: name for name in saved}, {}, None, groups.__contains__, False, restored=restored)
+    return list(replaced_topics.HOOK.consequences(fixed_session(), event))
 
 
 @pytest.mark.parametrize(
@@ -185,10 +158,9 @@ def test_a_query_on_a_restored_topic_is_advised_a_start_that_doubles_nothing(
     monkeypatch, reader, sales, sets_offsets, filled, start
 ):
     existing = {name: listed_topic(name) for name in filled}
-    fix_results(monkeypatch, application_warnings, read_definitions=definitions_of(reader), topics_of=(existing, {}))
-    fix_results(monkeypatch, application_warnings, record_ranges=[(0, 1)], input_histories={})
-    topics, groups = {"sales": saved_topic(reader, **sales)}, {"sales": [reader.group_id] * sets_offsets}
-    [warning] = application_warnings._query_warnings(fixed_session(), None, topics, groups)
+    fix_results(monkeypatch, replaced_topics, read_definitions=definitions_of(reader), topics_of=(existing, {}))
+    fix_results(monkeypatch, replaced_topics, record_ranges=[(0, 1)], input_histories={})
+    [warning] = query_warnings({"sales": saved_topic(reader, **sales)}, [reader.group_id] * sets_offsets)
     assert set(restarts_in(warning.advice)) == {(reader.id, start), (reader.id, "earliest")}
 
 
@@ -221,16 +193,16 @@ def advised_starts(monkeypatch):
         listed = {name: listed_topic(name, number) for name, number in existing.items()}
         fix_results(
             monkeypatch,
-            application_warnings,
-            _saved_definitions=definitions_of(reader),
+            replaced_topics,
+            _saved_queries=[reader],
+            read_definitions=definitions_of(reader),
             topics_of=(listed, {}),
             record_ranges=held,
             input_histories={},
             committed_offsets={reader.id: {(name, 0): 1 for name in committed}},
             has_saved_state=has_state,
         )
-        groups = {name: list(topic["groups"]) for name, topic in restored.items()}
-        warnings = list(application_warnings._query_warnings(fixed_session(), None, restored, groups))
+        warnings = query_warnings(restored, [reader.group_id])
         return {start for _, start in restarts_in(warnings[0].advice)} - {"earliest"} if warnings else None
 
     return starts
@@ -272,7 +244,7 @@ def test_a_saved_partition_begins_at_its_oldest_extent():
     topic = saved_topic(COPY) | {
         "partitions": [{"extents": [{"first_offset": 2}, {"first_offset": 7}], "end_offset": 9}]
     }
-    assert application_warnings._history(topic).firsts == (2,)
+    assert service_topics._restored(topic, ()).first_offsets == (2,)
 
 
 @pytest.mark.parametrize(
@@ -297,7 +269,8 @@ def test_a_restore_warns_where_a_state_file_declares_more_partitions_or_other_se
 def test_only_the_settings_that_change_are_named_for_a_restore_in_place():
     topic = SimpleNamespace(name="orders", partitions=[0], replication_factor=1, configs={"retention.ms": "5"})
     saved, final = {"partitions": [0], "replication_factor": 2, "configs": {}}, {"retention.ms": "5", "segment.ms": "9"}
-    factor, gained = restore_advice.in_place_warnings(fixed_session(brokers=range(2)), topic, saved, final)
+    [gained] = restore_advice.in_place_warnings(topic, saved, final)
+    factor = restore_advice.fewer_replicas(topic, saved)
     assert commands_in(factor.advice) == ["topic alter orders --replication-factor 2"]
     assert gained.fields["gained"] == ["segment.ms=9"]
 

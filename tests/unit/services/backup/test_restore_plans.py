@@ -8,11 +8,10 @@ from support.fakes.fixed_results import fix_results, fixed_session, listed_topic
 
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.guard import unallowed
-from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.common.errors import AccessDenied, Declined, OperationFailed
 from logctl.services.backup.admin import (
-    application_warnings,
     restore,
     restore_advice,
     restore_run,
@@ -24,7 +23,7 @@ from logctl.services.backup.admin.restore_target import TargetState
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
 
 STORE = {"url": "s3://b", "settings": {}}
-DRIFT, STALE = warning("restore-drifts", "drifts"), warning("saved-schemas-stale", "stale")
+DRIFT = warning("restore-drifts", "drifts")
 
 
 @pytest.fixture
@@ -32,11 +31,11 @@ def planned(monkeypatch):
     """Returns the planner of a topic of 50 bytes after its plan. `state`: of the existing topic, if any."""
 
     def planner_of(state, *, may_write=True, extents=1, replicas=3, name=None):
-        selected = SimpleNamespace(saved={"groups": {}}, warnings=[])
+        selected = SimpleNamespace(saved={"groups": {}, "replication_factor": 1}, warnings=[])
         fix_results(
             monkeypatch,
             restore_topic,
-            existing_topic=state and listed_topic("orders"),
+            existing_topic=state and SimpleNamespace(**vars(listed_topic("orders")), replication_factor=1),
             content_of=SimpleNamespace(selected=selected, source={}, partition_count=1),
             extents_of=[None] * extents,
             total_bytes=50,
@@ -139,36 +138,17 @@ def test_an_advised_restore_keeps_the_time_and_the_store(of_context, until_ms, o
     assert set(command.words) - {"backup", "restore"} == options
 
 
-@pytest.mark.parametrize(("failures", "count"), [([], 0), (["topic logs: lost"], 0), (["topic orders: lost"], 1)])
-def test_a_restore_repeats_what_went_wrong_with_its_topic_in_its_point(failures, count):
-    points = [{"id": "p1", "failures": failures, "warnings": []}]
+@pytest.mark.parametrize(("failures", "count"), [([], 0), (["topic logs is lost"], 0), (["topic orders is lost"], 1)])
+def test_a_restore_lacks_the_records_that_a_later_point_could_not_save(failures, count):
+    points = [{"id": "p1", "failures": []}, {"id": "p2", "failures": failures}]
     source = {"topic": "orders", "base": "p1", "following": None, "until_ms": None}
-    assert len(list(restore._source_warnings(points, source))) == count
+    assert len(list(restore._lacks(points, source))) == count
 
 
-@pytest.mark.parametrize(("last_used", "count"), [("2", 0), ("3", 1)])
-def test_the_newest_saved_schemas_decide_whether_records_may_lack_theirs(last_used, count):
-    points = [
-        {"id": name, "cluster_id": "lost", "cluster_topics": [], "parts": ["schemas"] * (name < "3")} for name in "123"
-    ]
-    assert len(list(restore._stale_schema_warnings(fixed_session(), points, last_used))) == count
-
-
-@pytest.mark.parametrize(("role", "warnings"), [("config", ["connectors"]), ("offset", ["offsets"]), (None, [])])
-def test_a_restored_topic_of_connect_gets_the_warnings_of_its_role(monkeypatch, role, warnings):
-    fix_results(monkeypatch, application_warnings, select_topic=Mock(), _query_warnings=[], _saved_role=role)
-    fix_results(
-        monkeypatch, application_warnings, _connector_warnings=["connectors"], _source_offset_warnings=["offsets"]
-    )
-    step = Step("", "", {"topic": {"name": "t"}, "source": {}, "groups": []})
-    assert list(application_warnings.application_warnings(fixed_session(), Mock(), [step])) == warnings
-
-
-@pytest.mark.parametrize("schemas", [False, True])
 @pytest.mark.parametrize("acls", [False, True])
-def test_a_restore_warns_of_revoked_acls_and_stale_schemas_only_if_it_restores_such(monkeypatch, schemas, acls):
-    fix_results(monkeypatch, restore, open_backups=Mock(lost_point_warnings=list), _stale_schema_warnings=[STALE])
-    fix_results(monkeypatch, restore, _source_warnings=[], namesake_warnings=[], application_warnings=[])
+def test_a_restore_warns_of_revoked_acls_only_if_it_restores_acls(monkeypatch, acls):
+    fix_results(monkeypatch, restore, open_backups=Mock(lost_point_warnings=list), _index_with=None)
+    fix_results(monkeypatch, restore, _source_warnings=[], namesake_warnings=[], service_plans=[])
     fix_results(
         monkeypatch,
         restore.RestoreRequest,
@@ -177,13 +157,13 @@ def test_a_restore_warns_of_revoked_acls_and_stale_schemas_only_if_it_restores_s
         _access=[restore.ImportQuotas(()), *[restore.Grant(())] * acls],
         _names=["orders"],
         _schemas=Plan(""),
-        _points=[],
+        _points=[{"id": "p1", "cluster_id": "lost"}],
         _replace_command=None,
     )
     monkeypatch.setattr(restore, "CombinedOperation", lambda _, operations: operations[0].plan(None))
-    request = restore.RestoreRequest(Mock(), (), None, None, TopicOptions(), schemas, acls, True, {}, (), False)
+    request = restore.RestoreRequest(Mock(), (), None, None, TopicOptions(), True, acls, True, {}, (), False)
     kinds = [entry.kind for entry in request.resolve(fixed_session()).consequences]
-    assert (STALE.kind in kinds, "revoked-acls-restored" in kinds) == (schemas, acls)
+    assert ("revoked-acls-restored" in kinds) == acls
 
 
 def test_a_restore_declares_its_topic_once_that_is_known():

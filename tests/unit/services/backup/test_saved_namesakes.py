@@ -109,17 +109,6 @@ def test_an_erasure_names_each_point_that_may_hold_the_key(monkeypatch, session,
     assert [entry.fields["points"] for entry in found] == points
 
 
-@pytest.mark.parametrize("has_other_topics", [False, True])
-def test_new_points_are_made_before_the_points_with_an_erased_key_are_pruned(monkeypatch, session, has_other_topics):
-    store = store_of({})
-    store.points().points[0]["topics"].update({"other": "id"} if has_other_topics else {})
-    fix_results(monkeypatch, erased_keys, open_backups=store)
-    [found] = erased_keys.backups_of_erased_key(Plan("", steps=(Step("", "", {"topic": "orders"}),)), session)
-    first, last = commands_in(found.advice)
-    assert ("--full" in first, last.startswith("backup prune")) == (True, True)
-    assert ("regular backup" in found.advice) == has_other_topics
-
-
 def test_an_erasure_without_a_backup_store_names_no_points(session):
     session.connection_settings = ConnectionSettings(())
     assert list(erased_keys.backups_of_erased_key(Plan("", steps=(Step("", "", {"topic": "orders"}),)), session)) == []
