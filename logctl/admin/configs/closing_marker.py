@@ -16,7 +16,7 @@ from logctl.common.advice import Command
 from logctl.common.errors import Unsupported
 from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked, is_sealed
 
-Purpose = Literal["restore", "deletion"]
+Purpose = Literal["restore", "deletion", "failover"]
 Closure = Literal["closed", "sealed", "draining"]
 
 _KINDS: Final[tuple[tuple[Purpose, Closure], ...]] = (
@@ -42,7 +42,7 @@ class Marker(NamedTuple):
 
     @property
     def purpose_text(self) -> str:
-        return self.purpose or "deletion or restore"
+        return self.purpose or "deletion, restore or failover"
 
     @property
     def error_name(self) -> str:

@@ -76,7 +76,7 @@ def place_record(
 
 
 def write_record(
-    cluster: Cluster, record: Record, topic: str, partition: int | None, deadline: Deadline
+    cluster: Cluster, record: Record | NewRecord, topic: str, partition: int | None, deadline: Deadline
 ) -> tuple[int, int]:
     """Write key, value and headers with a new timestamp; returns partition and offset. Raises OperationFailed where the
     broker does not accept the record."""

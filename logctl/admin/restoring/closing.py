@@ -6,12 +6,12 @@ from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.changes.snapshot import Topic
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.configs.changes import alter_settings
-from logctl.admin.configs.closing_marker import Purpose, marked, marker_of
+from logctl.admin.configs.closing_marker import Purpose, marked, marker_of, unmarked
 from logctl.admin.restoring.read_back import PAUSE_TOOL, setting_changes
 from logctl.admin.restoring.target import awaited_topic
-from logctl.admin.topics.seals import forget_seal, own_settings, record_seal
+from logctl.admin.topics.seals import closing_of, forget_seal, own_settings, record_seals
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides
 from logctl.client.deadline import Deadline, wait_for
@@ -62,6 +62,36 @@ def shut_out_producers(cluster: Cluster, name: str, purpose: Purpose, deadline: 
     return topic
 
 
+def seal_topics(cluster: Cluster, names: Collection[str], purpose: Purpose, deadline: Deadline) -> None:
+    """Seal the topics in one request, on any brokers, and wait until their leaders refuse producers. A topic that is
+    closed already stays as it is. Raises LogctlError."""
+    topics = [topic for topic in _with_configs(cluster, names, deadline) if not marker_of(topic.configs or {})]
+    if not topics:
+        return
+    record_seals(cluster, topics, purpose)
+    changes = {Entity("topic", topic.name): SEAL_SETTINGS for topic in topics}
+    for error in filter(None, alter_settings(cluster, changes, deadline, False).values()):
+        raise error
+    for topic in topics:
+        deadline.renew()
+        _await_shown(cluster, topic, SEAL_SETTINGS, is_sealed, deadline)
+    deadline.pause(_QUIET_S)
+
+
+def unseal_topics(cluster: Cluster, names: Collection[str], purpose: Purpose, deadline: Deadline) -> None:
+    """Give the topics that were sealed for this purpose their own settings again. Raises LogctlError."""
+    for topic in _with_configs(cluster, names, deadline):
+        if (marker := closing_of(cluster, topic)) and marker.purpose == purpose:
+            replace_settings(cluster, topic, unmarked(topic.configs or {}, marker), deadline)
+
+
+def _with_configs(cluster: Cluster, names: Collection[str], deadline: Deadline) -> list[Topic]:
+    snapshot = observe_topics(cluster, SnapshotRequest(tuple(names), configs=True), deadline)
+    for failure in snapshot.failures.values():
+        raise failure
+    return list(snapshot.topics.values())
+
+
 def check_still_closed(cluster: Cluster, closed: Topic, deadline: Deadline) -> None:
     """Raise OperationFailed unless the topic still has the marker or the seal that `closed` has."""
     wanted, present = closed.configs or {}, awaited_topic(cluster, closed.name, deadline).configs or {}
@@ -75,7 +105,7 @@ def _seal(cluster: Cluster, topic: Topic, purpose: Purpose, own: Mapping[str, st
     """Store the topic's own values, and set the seal. A seal of which the cluster ignores a part is taken back."""
     sealed, problem = {**own, **SEAL_SETTINGS}, f"topic {topic.name} cannot be closed to producers"
     try:
-        record_seal(cluster, topic, purpose, own)
+        record_seals(cluster, [topic._replace(configs=dict(own))], purpose)
         _send_changes(cluster, topic, sealed, deadline)
     except OperationFailed as error:
         raise Unsupported(f"{problem}: {error.message}") from error

@@ -104,6 +104,8 @@ def _closed_topics(cluster: Cluster, topics: Mapping[str, Topic], deadline: Dead
         denied.setdefault(rule.resource_name, []).append(rule.principal)
     for name in sorted({*configs, *denied, *entries}):
         marker = closing_of(cluster, topics[name]._replace(configs=configs[name])) if name in configs else None
+        if marker and marker.purpose == "failover":
+            continue  # the topic is meant to stay closed until a failback
         yield ClosedTopic(name, configs.get(name, {}), marker, denied.get(name, ()), entry=entries.get(name))
 
 

@@ -6,7 +6,7 @@ while its topic is sealed.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -30,17 +30,21 @@ _SHAPE: Final = object_of(
     {
         "name": text,
         "topic_id": text,
-        "purpose": one_of("restore", "deletion"),
+        "purpose": one_of("restore", "deletion", "failover"),
         "own": mapping_of(one_of(*SEAL_SETTINGS), matching(r"\w{1,20}")),
     }
 )
 _SEALS: Final = DeclarationStore("seals", lambda entry: _SealEntry(**_SHAPE(entry)), outage_name="seals")
 
 
-def record_seal(cluster: Cluster, topic: Topic, purpose: Purpose, own: Mapping[str, str]) -> None:
-    """Store those of a topic's own settings that a seal replaces. Raises LogctlError."""
-    replaced = {name: own[name] for name in SEAL_SETTINGS if name in own}
-    _SEALS.add(cluster, [_SealEntry(topic.name, topic.id_text, purpose, replaced)])
+def record_seals(cluster: Cluster, topics: Iterable[Topic], purpose: Purpose) -> None:
+    """Store those of each topic's settings that a seal replaces. Raises LogctlError."""
+    entries = [
+        _SealEntry(topic.name, topic.id_text, purpose, {name: own[name] for name in SEAL_SETTINGS if name in own})
+        for topic in topics
+        for own in [topic.configs or {}]
+    ]
+    _SEALS.add(cluster, entries)
 
 
 def forget_seal(cluster: Cluster, name: str) -> None:

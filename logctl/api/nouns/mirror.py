@@ -137,6 +137,7 @@ class MirrorCommands(Commands):
         from_: str | None = None,
         source_lost: bool = False,
         quiet_period: Duration | None = None,
+        leave_open: bool = False,
         leave: Names = OMITTED,
     ) -> Plan:
         """Stop a mirror permanently, and move the consumer groups to the target.
@@ -150,6 +151,7 @@ class MirrorCommands(Commands):
             source_lost: Fail over without the source cluster, and give up the records that have not been copied.
             quiet_period: Watch the mirrored topics on the source cluster for this long, and refuse the failover if a
                 record is written to them. Default: 2s.
+            leave_open: Do not close the source's topics. Records that producers still write there are not copied.
             leave: Fail over without this topic or group that the mirror leaves behind, such as topic:_schemas or
                 'group:console-*'. A group that has yet to read records deleted on the target is moved past them.
         """

@@ -54,7 +54,12 @@ _Prefix = Annotated[
     bool, typer.Option("--prefix", help="Name each copied topic SOURCE_ALIAS.TOPIC, as MirrorMaker does.")
 ]
 _Acls = Annotated[
-    bool, typer.Option("--acls", help="Also copy the ACLs of the mirrored topics and groups, and of transactional ids.")
+    bool | None,
+    typer.Option(
+        "--acls/--no-acls",
+        help="Copy the ACLs of the mirrored topics and groups, and of transactional ids. Default: on.",
+        show_default=False,
+    ),
 ]
 _Schemas = Annotated[
     bool, typer.Option("--schemas", help="Also copy the schema registry, with its schema ids and settings.")
@@ -181,7 +186,7 @@ def run_command(
     launch: ServiceLaunch,
     source: _From = None, target: _To = None,
     topics: _Topics = None, exclude: _Exclude = None, groups: _Groups = None, exclude_groups: _ExcludeGroups = None,
-    prefix: _Prefix = False, acls: _Acls = False, schemas: _Schemas = False,
+    prefix: _Prefix = False, acls: _Acls = None, schemas: _Schemas = False,
     exclude_subjects: _ExcludeSubjects = None, rate: _Rate = None,
     once: _Once = False, dry_run: _DryRun = False, form: _Output = None, file: _File = None,
     mirror: _Mirror = None, source_alias: _SourceAlias = None, target_alias: _TargetAlias = None,
@@ -221,7 +226,7 @@ def run_command(
     given = {
         "from": source, "to": target, "mirror": mirror, "source-alias": source_alias, "target-alias": target_alias,
         "topics": topics, "exclude": exclude, "groups": groups, "exclude-groups": exclude_groups,
-        "prefix": prefix or None, "acls": acls or None, "schemas": schemas or None, "rate": rate,
+        "prefix": prefix or None, "acls": acls, "schemas": schemas or None, "rate": rate,
         "mirror-maker-topics": False if no_mirror_maker_topics else None, "exclude-subjects": exclude_subjects,
         "source-registry": source_registry, "target-registry": target_registry,
         "replication-factor": replication_factor, "session-timeout": session_timeout,

@@ -111,7 +111,7 @@ def requested_definition(options: Mapping[str, Any], source: str | None, target:
         groups=tuple(options.get("groups", "*")),
         excluded_groups=tuple(options.get("exclude-groups", ())),
         excluded_subjects=tuple(options.get("exclude-subjects", ())),
-        copies_acls=options.get("acls", False),
+        copies_acls=options.get("acls", True),
         copies_schemas=options.get("schemas", False),
         writes_mirror_maker_topics=options.get("mirror-maker-topics", True),
         replication_factor=options.get("replication-factor"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterable, KeysView, Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.client.capabilities import need
@@ -13,7 +14,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import TEAM_TOPICS, asks_for_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, metadata_from, metadata_request, refusal, refusal_in
 from logctl.client.validation import may_validate
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire import errors
 from logctl.wire.access_control import AclOperation
 
@@ -31,6 +32,15 @@ def _describe(
 
     request = DescribeClusterRequest(include_cluster_authorized_operations=operations, include_fenced_brokers=fenced)
     return cluster.ask(request, deadline)
+
+
+def possible_replicas(cluster: Cluster, wanted: int, deadline: Deadline) -> int:
+    """Return as many of the wanted replicas as the cluster has brokers, with the stopped ones that it reports."""
+    brokers = set(cluster.brokers)
+    if wanted > len(brokers):
+        with suppress(NotOffered, AccessDenied):
+            brokers.update(fenced_brokers(cluster, deadline))
+    return min(wanted, len(brokers))
 
 
 def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBroker]:

@@ -44,8 +44,8 @@ PLUGIN = Plugin(
         "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     },
     address=FLINK,
+    replaced_topics=".sql.admin.queries.replaced_topics",
     consequences={
-        "mirror-failover": ".sql.admin.queries.failover_effects",
         "erasure": ".sql.admin.erased_keys",
         "repeated-records": ".sql.admin.queries.repeated_input",
     },

@@ -11,10 +11,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
 from logctl.common.advice import Command
 from logctl.services.connect.admin.reads import active_topics
+from logctl.services.connect.admin.repeated_records import repeat_consequences
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.sink_lag import check_same_cluster
 from logctl.services.connect.admin.status import RUNNING, Connector, read_connectors
-from logctl.services.mirror.admin.repeated_records import repeat_consequences
 
 
 @notes_only

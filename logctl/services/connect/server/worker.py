@@ -19,7 +19,7 @@ from logctl.local.jvm.reasons import failure_line
 from logctl.local.local_nodes import write_private
 from logctl.security.http_json import basic_authorization
 from logctl.security.secrets import HIDDEN, Secret
-from logctl.services.connect.server.mirror_guard import warn_of_mirrored_topics
+from logctl.services.connect.server.mirror_guard import refuse_mirrored_topics
 from logctl.services.connect.server.plugins import installed_plugins
 from logctl.services.connect.server.rest_logins import PASSWORDS_FILE, write_logins
 from logctl.services.connect.server.settings import (
@@ -101,7 +101,7 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
     def run_once() -> str:
         nonlocal setup
         jvm = _WorkerJvm(service, setup, len(service.wait_for_cluster().brokers), supervisor)
-        warn_of_mirrored_topics(service, worker_identity(setup.settings)[1])
+        refuse_mirrored_topics(service, worker_identity(setup.settings)[1])
         cause = jvm.run()
         if not service.stopping.is_set() and not service.was_ready and _cluster_answers(service):
             raise OperationFailed(

@@ -12,6 +12,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningActi
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key
 from logctl.admin.listings.wording import counted
+from logctl.admin.restoring.closing import seal_topics, unseal_topics
 from logctl.client.admin.offsets import Failures
 from logctl.client.admin.share_positions import read_offsets
 from logctl.client.deadline import Deadline, now_ms, wait_until
@@ -72,7 +73,7 @@ def _stopping(session: Session, arguments: StopArguments, quiet_s: float | None)
         fence_slots(target, name, deadline)
     else:
         reading = source_for_failover(session, mirror.definition, source_name)
-        source, catch_up = reading.cluster, CatchUp(reading, session, mirror)
+        source, catch_up, closed = reading.cluster, CatchUp(reading, session, mirror), arguments.get("closed", [])
         if stage is FailoverStage.ACTIVE:
             yield from catch_up.wait(quiet_s, deadline)
             refuse_groups(name, plan_groups(source, target, mirror.definition, deadline))
@@ -80,6 +81,7 @@ def _stopping(session: Session, arguments: StopArguments, quiet_s: float | None)
             _refuse_stale(_unstopped_control(target, name, deadline), digest)
             writer.write_phase(MirrorPhase(now_ms()), deadline)
         try:
+            seal_topics(source, closed, "failover", deadline)
             fence_slots(target, name, deadline)
             if (state := catch_up.check(deadline, is_fenced=True)).pending:
                 raise catch_up.refusal(state.pending, state.hint)
@@ -87,6 +89,7 @@ def _stopping(session: Session, arguments: StopArguments, quiet_s: float | None)
             settle(reading)
         except FailoverRefused as refused:
             deadline.renew()
+            unseal_topics(source, closed, "failover", deadline)
             writer.write_phase(MirrorPhase(), deadline)
             _unstopped_control(target, name, deadline)
             hint = (

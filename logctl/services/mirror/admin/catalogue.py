@@ -203,6 +203,9 @@ def failover(
             "DURATION",
         ),
     ] = None,
+    leave_open: Annotated[
+        bool, Argument("Do not close the source's topics. Records that producers still write there are not copied.")
+    ] = False,
     leave: Annotated[
         tuple[str, ...],
         Argument(
@@ -220,15 +223,16 @@ def failover(
     interrupted failover.
 
     Details:
-    The command waits until every record has been copied, stops the mirror, commits each group's translated offsets, and
-    applies the settings and ACLs that were held back. While it waits, --timeout limits the time without progress.
+    The command waits until every record has been copied, closes the source's topics to producers until a failback,
+    stops the mirror, commits each group's translated offsets, and applies the settings and ACLs that were held back.
+    --source-lost changes nothing on the source. While the command waits, --timeout limits the time without progress.
 
     The command refuses while a selected topic with records, or a selected group with offsets, is left behind, until
     --leave names it. `logctl mirror account` lists these items.
     """
     from logctl.services.mirror.admin.failover import FailOverMirror
 
-    return FailOverMirror(mirror, source, source_lost, quiet_period, leave)
+    return FailOverMirror(mirror, source, source_lost, quiet_period, leave, leave_open)
 
 
 @change(actions="mirror.resume mirror.decide", risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})

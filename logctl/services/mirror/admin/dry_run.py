@@ -36,7 +36,7 @@ from logctl.services.mirror.model.group_denials import explain_denials
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition
-from logctl.services.mirror.model.target_workers import worker_warnings
+from logctl.services.mirror.model.target_workers import refuse_workers
 from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan
 from logctl.services.mirror.model.topic_planner import plan_topics
 
@@ -144,7 +144,7 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
     deadline.renew()
     account = source_account(reading, writing, definition, control, plan=plan)
     warnings = plan.warnings() + ([unvalidated_sentence(target)] if target.skipped_validation else [])
-    warnings += worker_warnings(target, definition, control, deadline)
+    refuse_workers(target, definition, control, deadline)
     schemas = _schemas(reading, writing, plan, control, failures, warnings) if definition.copies_schemas else None
     facts = DryRunFacts(
         mirror=definition.name,

@@ -13,10 +13,15 @@ from logctl.admin.acls.rules import rule_of
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
+from logctl.admin.configs.changes import alter_settings
+from logctl.admin.contexts.protection import is_read_only
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_text
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted, join_names, with_noun
+from logctl.admin.restoring.closing import FAILED
+from logctl.client.admin.configs import Entity
 from logctl.client.deadline import now_ms
+from logctl.client.validation import may_validate
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.services.mirror.admin.account import mirror_account
@@ -58,8 +63,12 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import unmoved_groups
 from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
 from logctl.services.mirror.model.instance_status import copies_as_0_4, has_denied_extras, refuse_old_instances
+from logctl.services.mirror.model.selection import is_selected
+from logctl.services.mirror.model.topic_records import stored_topics
+from logctl.wire.closed_topics import SEAL_SETTINGS
 
 _QUIET_PERIOD: Final = "2s"
+_SEAL_TEXT: Final = " and ".join(f"{name}={value}" for name, value in SEAL_SETTINGS.items())
 
 
 class FailoverArguments(MirrorArguments):
@@ -70,6 +79,7 @@ class FailoverArguments(MirrorArguments):
 class StopArguments(FailoverArguments):
     held_back: str  # the digest of the held-back settings and ACLs
     quiet_s: NotRequired[float]  # unless the source is lost
+    closed: NotRequired[list[str]]  # the source's topics that get a seal
     left: NotRequired[list[str]]  # the items of --leave, as KIND:NAME
     diff: NotRequired[list[str]]  # the account of the source
 
@@ -86,6 +96,7 @@ class FailOverMirror(NamedTuple):
     is_source_lost: bool = False
     quiet_period: str | None = None
     leave: tuple[str, ...] = ()
+    leaves_open: bool = False
 
     def check(self) -> None:
         for option, value in (("--from", self.source), ("--quiet-period", self.quiet_period)):
@@ -132,6 +143,8 @@ class FailOverMirror(NamedTuple):
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
         stopping["left"] = leave_labels(left)
         stopping["diff"] = account_lines(account, f"`mirror account {name}`")
+        if reading is not None and stage is not FailoverStage.STOPPED and not self.leaves_open:
+            stopping["closed"] = _topics_to_close(reading, mirror, warnings)
         stops = () if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
         plans = [
             Plan("", steps=stops, consequences=tuple(warnings)),
@@ -171,8 +184,37 @@ class FailOverMirror(NamedTuple):
             sentence = f"stop mirror {name} permanently, and give up the records that it has not copied"
             return Step("mirror.stop", sentence, arguments, Risk.DESTRUCTIVE)
         sentence = f"wait until mirror {name} has copied every record, then stop the mirror permanently"
+        if closed := arguments.get("closed"):
+            sentence += (
+                f", and close {with_noun('topic', closed, 5)} on the source cluster until a failback, with "
+                f"{_SEAL_TEXT}: {FAILED}"
+            )
         quiet_s = parse_duration_s(self.quiet_period or _QUIET_PERIOD)
         return Step("mirror.stop", sentence, StopArguments({**arguments, "quiet_s": quiet_s}), Risk.DISRUPTIVE)
+
+
+def _topics_to_close(source: Session, mirror: FoundMirror, warnings: list[Consequence]) -> list[str]:
+    """Return the mirrored topics of the source, or none and a harm if they cannot be closed."""
+    cluster, deadline = source.cluster, source.deadline
+    names = sorted(topic for topic in stored_topics(mirror.control) if is_selected(mirror.definition, topic))
+    names = [topic.name for topic in cluster.refresh(deadline, names).topics if topic.partitions] if names else []
+    if not names:
+        return []
+    if is_read_only(source.target, source.connection_settings):
+        obstacle = "a read-only context protects that cluster"
+    elif not may_validate(cluster, deadline):
+        obstacle = "that cluster may refuse or ignore the settings"
+    else:
+        changes = {Entity("topic", name): SEAL_SETTINGS for name in names}
+        refusals = filter(None, alter_settings(cluster, changes, deadline, True).values())
+        obstacle = next((error.message for error in refusals), "")
+    if not obstacle:
+        return names
+    message = (
+        f"the source's topics cannot be closed, so a producer could still write there, and lose its records: {obstacle}"
+    )
+    warnings.append(warning("source-left-open", message, "name a login with AlterConfigs on these topics with --from"))
+    return []
 
 
 def source_for_failover(session: Session, definition: MirrorDefinition, source: str | None) -> Session:

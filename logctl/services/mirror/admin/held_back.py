@@ -25,6 +25,7 @@ from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import running_statuses
 from logctl.services.mirror.model.acl_rules import denied_writes, is_deny, is_transactional
+from logctl.services.mirror.model.acl_safeguards import denies_without_acl, opened_by_patterns, opening_sentence
 from logctl.services.mirror.model.acls import (
     failover_acls,
     failover_changes,
@@ -32,6 +33,7 @@ from logctl.services.mirror.model.acls import (
     narrowed_acls,
     plan_acls,
     possible_substitutes,
+    read_acls,
     substitute_acls,
     surplus_acls,
 )
@@ -40,7 +42,7 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.held_settings import held_back_settings
 from logctl.services.mirror.model.names import mirror_maker_topics, mirror_of_topic
 from logctl.services.mirror.model.progress import StopCause
-from logctl.services.mirror.model.selection import is_never_copied
+from logctl.services.mirror.model.selection import is_never_copied, is_selected
 from logctl.services.mirror.model.topic_planner import plan_topics
 from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.wire.access_control import AccessControlEntry, AclResource
@@ -165,6 +167,8 @@ def _kept_acl_warnings(
                 acls=_rules(doubtful),
             )
         )
+    if source is not None:
+        warnings += _more_open_warnings(source, target, mirror, deadline)
     if source is not None and definition.reverses is not None:
         topics = plan_topics(source, target, definition, deadline, control)
         if surplus := surplus_acls(source, target, topics, control, deadline):
@@ -177,6 +181,20 @@ def _kept_acl_warnings(
                 )
             )
     return warnings
+
+
+def _more_open_warnings(source: Cluster, target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[Consequence]:
+    """Return the harm of the target's own patterns that open copies to users whom the source refuses."""
+    definition, is_open = mirror.definition, not denies_without_acl(source, deadline)
+    originals = AclIndex(read_acls(source, "source", deadline), allow_without_acl=is_open)
+    final = read_acls(target, "target", deadline) | failover_acls(mirror.control)
+    topics = (topic for topic in stored_topics(mirror.control) if is_selected(definition, topic))
+    if not (
+        opened := opened_by_patterns(originals, final, {topic: definition.target_topic(topic) for topic in topics})
+    ):
+        return []
+    advice = f"first revoke these ACLs on the target, or deny that access with {Command('acl grant --deny')}"
+    return [warning("copy-more-open", opening_sentence(opened), advice, topics=sorted(opened))]
 
 
 def _opened_topics(target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[str]:

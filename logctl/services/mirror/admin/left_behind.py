@@ -180,7 +180,7 @@ def run_command_line(definition: MirrorDefinition, target: str) -> str:
         words += [word for pattern in patterns if patterns != default_patterns for word in (option, pattern)]
     flags = {
         "--prefix": definition.has_prefix,
-        "--acls": definition.copies_acls,
+        "--acls" if definition.copies_acls else "--no-acls": True,
         "--schemas": definition.copies_schemas,
     }
     flags["--no-mirror-maker-topics"] = not definition.writes_mirror_maker_topics

@@ -37,7 +37,7 @@ from logctl.services.mirror.model.control import ControlReader, ControlWriter, M
 from logctl.services.mirror.model.control_json import stop_from_json, stop_to_json
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
-from logctl.services.mirror.model.target_workers import worker_warnings
+from logctl.services.mirror.model.target_workers import refuse_workers
 from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.wire import errors
 
@@ -92,8 +92,8 @@ class ResumeMirror(NamedTuple):
             if topic in waiting and topic not in decided
         )
         plan = _stops_plan(mirror, stops, positions)
-        workers = worker_warnings(session.cluster, mirror.definition, mirror.control, session.deadline)
-        plans = [plan._replace(notes=notes).with_consequences(warning("worker-on-target", text) for text in workers)]
+        refuse_workers(session.cluster, mirror.definition, mirror.control, session.deadline)
+        plans = [plan._replace(notes=notes)]
         plans += [self.settings.plan(mirror, decided)] if decided else []
         return PlannedMirrorChange(irreversible_plan(plans[0 if stops else -1].title, plans))
 

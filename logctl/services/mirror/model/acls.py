@@ -17,11 +17,12 @@ from typing import Final, NamedTuple
 
 from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
 from logctl.client.admin.groups import list_broker_groups
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.routing import Cluster, refusal
 from logctl.client.service_records import customary_format
 from logctl.client.service_topics import recognise_topics
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.common.stored_fields import StoredFields
 from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.model.acl_rules import (
@@ -58,6 +59,7 @@ _MADE: Final = "acl/made/"
 _AT_FAILOVER: Final = "acl/failover/"
 _NARROWED: Final = "acl/narrowed/"
 _DEFERRED: Final = "acl/deferred/"
+_WITHOUT_ACLS: Final = "or add --no-acls, with which the copies can be more open than their originals"
 _PROPAGATION_S: Final = 10.0
 
 _Replacements = dict[AccessControlEntry, list[AccessControlEntry]]
@@ -320,15 +322,38 @@ def failover_changes(
     return deny_first(listed - present - replaced), sorted(replaced & present & _stored(control, _MADE))
 
 
+def needs_acls(source: Cluster, target: Cluster, deadline: Deadline) -> bool:
+    """Return whether a mirror has ACLs to follow. Raises AccessDenied if a cluster hides its ACLs, and Declined if the
+    source restricts its topics and the target cannot."""
+
+    def acls_of(cluster: Cluster, side: str) -> set[AccessControlEntry] | None:
+        try:
+            return read_acls(cluster, side, deadline)
+        except LogctlError as error:
+            if isinstance(error, NotOffered) or error.kafka_name == "SECURITY_DISABLED":
+                return None
+            raise
+
+    if (originals := acls_of(source, "source")) is None:
+        return False
+    if acls_of(target, "target") is not None:
+        return True
+    if originals or denies_without_acl(source, deadline):
+        raise Declined(
+            "ACLs restrict the source cluster's topics, but the target cluster has no authorizer, so every client "
+            "could read and write the copies",
+            f"set authorizer.class.name on the target; {_WITHOUT_ACLS}",
+        )
+    return False
+
+
 def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessControlEntry]:
     acls = describe_acls(cluster, f"cannot read the ACLs of the {side} cluster", deadline)
     if not isinstance(acls, LogctlError):
         return set(acls)
-    acls.hint = f"grant the mirror's user the Describe permission on the {side} cluster"
+    acls.hint = f"grant the mirror's user the Describe permission on the {side} cluster; {_WITHOUT_ACLS}"
     if acls.kafka_name == "SECURITY_DISABLED":
-        acls.hint = (
-            f"the {side} cluster has no authorizer; set authorizer.class.name there, or run the mirror without --acls"
-        )
+        acls.hint = f"the {side} cluster has no authorizer: set authorizer.class.name there; {_WITHOUT_ACLS}"
     raise acls
 
 

@@ -31,6 +31,8 @@ from logctl.tier.names import TOPIC_SWITCH
 CANNOT_CREATE: Final = "cannot create topic {} on the target cluster"
 CANNOT_CHANGE: Final = "cannot change the settings of topic {} on the target cluster"
 
+_MIN_ISR: Final = "min.insync.replicas"
+
 
 @dataclass
 class PlannedTopic:
@@ -90,7 +92,12 @@ class PlannedTopic:
         return all(before.get(name) == value for name, value in after.items() if name not in self.memory.own)
 
     def creation(self, settings: Mapping[str, str]) -> TopicCreation:
-        return TopicCreation(self.target, self.partitions, self.replication_factor, settings)
+        """Return the request for the copy. It gets the source's min.insync.replicas where that is higher than the
+        target's default, and the copy has that many replicas."""
+        least = int(self.source_settings.values.get(_MIN_ISR) or 1)
+        default = int(self.target_settings.values.get(_MIN_ISR) or least) if self.target_settings else least
+        own = {_MIN_ISR: str(least)} if default < least <= self.replication_factor else {}
+        return TopicCreation(self.target, self.partitions, self.replication_factor, {**settings, **own})
 
 
 @dataclass

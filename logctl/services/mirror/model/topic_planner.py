@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Any, Final
 
-from logctl.client.admin.cluster import topic_operations
+from logctl.client.admin.cluster import possible_replicas, topic_operations
 from logctl.client.admin.configs import HELD_RETENTION, set_topic_configs, topic_settings
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
@@ -367,13 +367,13 @@ class _TopicPlanner:
         factor = self._definition.replication_factor
         probes = [TopicCreation(topic.target, topic.partitions, factor or -1, {}) for topic in topics]
         results = create_topics(self._target, probes, self._deadline, CANNOT_CREATE, validate_only=True)
-        by_target = {}
+        by_target, possible = {}, cache(lambda wanted: possible_replicas(self._target, wanted, self._deadline))
         for topic in topics:
             result = results[topic.target]
             if isinstance(result, LogctlError):
                 self._plan.stop_for_refused_creation(topic, result)
                 continue
-            topic.replication_factor = factor or self._replication_factor(topic, result)
+            topic.replication_factor = factor or self._replication_factor(topic, result, possible)
             topic.target_settings = result.settings
             if result.settings.values:  # otherwise the settings follow directly after the creation
                 topic.plan_settings({}, None)
@@ -386,10 +386,10 @@ class _TopicPlanner:
 
         self._validate(list(by_target.values()), validate)
 
-    def _replication_factor(self, topic: PlannedTopic, defaults: CreatedTopic) -> int:
+    def _replication_factor(self, topic: PlannedTopic, defaults: CreatedTopic, possible: Callable[[int], int]) -> int:
         """The source's, as far as the target has brokers; at least the target's default and min.insync.replicas."""
         wanted = max(topic.replication_factor, int(defaults.settings.values.get("min.insync.replicas", 1)))
-        return max(defaults.replication_factor, min(wanted, len(self._target.brokers)))
+        return max(defaults.replication_factor, possible(wanted))
 
     def _validate(self, topics: list[PlannedTopic], validate: _Validation) -> None:
         """Leave out the changes that the target refuses. Stop a topic whose copies would be harmed without them."""

@@ -58,7 +58,9 @@ def plan_settings(source: TopicSettings, target: TopicSettings, *, is_new: bool)
             continue
         if is_of_brokers(name):
             if name in source.overrides and not is_equal:
-                plan.left_out[name] = f"{name} is never copied, because it depends on each cluster's own brokers"
+                plan.left_out[name] = (
+                    f"{name} does not follow the source, because it depends on each cluster's own brokers"
+                )
         elif present is None or name in target.read_only:
             if name in source.overrides and not is_equal and name != _TIMESTAMP_DIFFERENCE:
                 state = "not a known topic setting" if present is None else "read-only"

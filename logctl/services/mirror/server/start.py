@@ -9,6 +9,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed, UsageError
 from logctl.services.mirror.model import names
+from logctl.services.mirror.model.acls import needs_acls
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -106,7 +107,8 @@ def resolve_definition(
         raise UsageError(
             f"--from and --to are the same cluster, {source_id}", "name two different clusters with --from and --to"
         )
-    definition = requested._replace(source_cluster_id=source_id)
+    copies_acls = requested.copies_acls and needs_acls(source, target, deadline)
+    definition = requested._replace(source_cluster_id=source_id, copies_acls=copies_acls)
     if (stored := control.definition) is not None:
         refuse_other_mirror(stored, definition)
         if definition.copies_schemas:

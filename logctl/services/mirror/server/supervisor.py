@@ -21,7 +21,6 @@ from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import RecordsLost
 from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed
-from logctl.services.mirror.model.acls import read_acls
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
@@ -32,7 +31,7 @@ from logctl.services.mirror.model.pattern_checks import (
     selects_nothing,
 )
 from logctl.services.mirror.model.state_topics import check_state_topics, record_state_topics
-from logctl.services.mirror.model.target_workers import worker_warnings
+from logctl.services.mirror.model.target_workers import refuse_workers
 from logctl.services.mirror.server.account_keeper import AccountKeeper
 from logctl.services.mirror.server.copy_worker import CopyWorker
 from logctl.services.mirror.server.leader_tasks import ROUND_TIMEOUT_S, GroupMover, LeaderTask, TopicPublisher
@@ -194,13 +193,11 @@ class MirrorSupervisor:
         self._definition = resolve_definition(requested, self._source, self._target, control, expected_id, deadline)
         names = read_source_names(self._source, requested, deadline)
         pattern_warnings = check_patterns(requested, names, control.definition)
-        if requested.copies_acls:  # options that cannot be carried out are refused before anything is written
-            read_acls(self._source, "source", deadline)
-            read_acls(self._target, "target", deadline)
         if requested.copies_schemas:
             is_new = control.definition is None or not control.definition.copies_schemas
             self._settings.schemas.check(deadline, is_new=is_new)
-        for sentence in (*pattern_warnings, *worker_warnings(self._target, self._definition, control, deadline)):
+        refuse_workers(self._target, self._definition, control, deadline)
+        for sentence in pattern_warnings:
             self._service.log("warning", sentence)
         if self._settings.is_single_pass and control.definition is None and selects_nothing(requested, names):
             raise NothingSelected(self._mirror)

@@ -7,13 +7,15 @@ import re
 from pathlib import Path
 from unittest.mock import MagicMock
 
+import pytest
 from support.clusters.mirrors import cluster_pair
 from support.command_runner import run_command
 from support.waiting import wait_until
 
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
-from logctl.services.connect.server.mirror_guard import warn_of_mirrored_topics
+from logctl.common.errors import Declined
+from logctl.services.connect.server.mirror_guard import refuse_mirrored_topics
 from logctl.wire.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from logctl.wire.records import NewRecord
 
@@ -61,16 +63,15 @@ def test_each_connector_is_carried_over_or_named(tmp_path: Path) -> None:
         assert ("reset-offsets store" in text, "before the connector resumes" in text) == (False, False)
 
 
-def test_a_worker_on_the_target_is_named_until_the_failover(tmp_path: Path) -> None:
+def test_a_worker_on_the_target_is_refused_until_the_failover(tmp_path: Path) -> None:
     topic = "logctl-connect-configs"
     with cluster_pair(tmp_path) as pair:
         pair.source.create(topic, 1, {"cleanup.policy": "compact"})
         pair.source.produce(topic, [NewRecord(b"target-state-feed", b'{"state":"PAUSED"}')])
         pair.run_once("--topic", topic)
         service = MagicMock(new_client=lambda: Client(parse_addresses(pair.target.address), "test"), deadline=Deadline)
-        warn_of_mirrored_topics(service, {topic: "config"})
-        assert f"copies to {topic}" in service.log.call_args.args[1]
-        service.log.reset_mock()
+        with pytest.raises(Declined, match=topic):
+            refuse_mirrored_topics(service, {topic: "config"})
 
         join = JoinGroupRequest(
             "logctl-connect", 60_000, 60_000, "", None, "connect", [JoinGroupRequestProtocol("a", b"")]
@@ -79,11 +80,10 @@ def test_a_worker_on_the_target_is_named_until_the_failover(tmp_path: Path) -> N
             wait_until(lambda: _joins(cluster, join), "the worker's group", 15)
         for option in ("--once", "--dry-run"):
             done = run_command(*pair.run_words("--topic", topic, option))
-            assert "worker of group logctl-connect runs on the target" in " ".join((done.out + done.err).split())
+            assert (done.code, "logctl-connect" in done.err) == (5, True)
 
         pair.target.logctl("mirror", "failover", "--source-lost", "-y")
-        warn_of_mirrored_topics(service, {topic: "config"})
-        assert not service.log.called
+        refuse_mirrored_topics(service, {topic: "config"})
 
 
 def _joins(cluster, request: JoinGroupRequest) -> bool:

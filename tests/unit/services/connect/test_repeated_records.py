@@ -6,7 +6,7 @@ import pytest
 
 from logctl.services.connect.admin import consequences
 from logctl.services.connect.admin.kinds import CONNECTOR_KIND
-from logctl.services.mirror.admin.repeated_records import configured_topics
+from logctl.services.connect.admin.repeated_records import configured_topics
 
 DEBEZIUM = {"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "topic.prefix": "park"}
 

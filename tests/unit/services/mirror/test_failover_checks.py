@@ -14,9 +14,9 @@ from logctl.client.positions import Range
 from logctl.client.service_records import customary_format
 from logctl.client.service_topics import RecognisedTopic, TopicEvidence
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.services.connect.admin import replaced_topics
 from logctl.services.mirror.admin import (
     account_schemas,
-    connector_effects,
     copy_effects,
     finding,
     record_schemas,
@@ -36,6 +36,10 @@ from logctl.services.mirror.model.topic_records import StoredTopic
 MIRROR = MirrorDefinition("dr", "old:9092", "old", "a", "b")
 PLACE = ("orders", 0)
 HEARTBEATS = AccountItem(AccountKind.TOPIC, "heartbeats", AccountReason.INTERNAL, is_selected=False)
+
+
+def connector_consequences(session, source, mirror, copied):
+    return replaced_topics.HOOK.consequences(session, service_effects._event(session, source, mirror, set(copied)))
 
 
 @pytest.mark.parametrize(
@@ -319,10 +323,11 @@ def test_each_connector_is_named_with_what_it_lacks_on_the_target(
         f"{role}s": SimpleNamespace(format=SimpleNamespace(role=role), is_certain=True) for role in ("config", "offset")
     }
     values = {key: json.dumps(value).encode() for key, value in STORED.items()}
-    fix_results(monkeypatch, connector_effects, recognise_topics=roles, registry_urls=["new"], repeat_consequences=[])
-    fix_results(monkeypatch, connector_effects, NewestValues=SimpleNamespace(values=values, catch_up=lambda *_: None))
+    fix_results(monkeypatch, service_effects, recognise_topics=roles)
+    fix_results(monkeypatch, replaced_topics, registry_urls=["new"], repeat_consequences=[])
+    fix_results(monkeypatch, service_effects, NewestValues=SimpleNamespace(values=values, catch_up=lambda *_: None))
     source = None if source_is_lost else fixed_session().cluster
-    found = connector_effects.connector_consequences(fixed_session(), source, mirror, ["orders", *copied.split()])
+    found = connector_consequences(fixed_session(), source, mirror, ["orders", *copied.split()])
     assert {entry.kind: entry.fields["connectors"] for entry in found} == expected
 
 
@@ -348,15 +353,14 @@ def test_only_proven_heartbeats_stay_behind_without_a_decision(topic, evidence, 
     ],
 )
 def test_a_sink_needs_its_own_group_and_a_source_the_offset_topic(settings, kinds):
-    mirror = MIRROR._replace(excluded_groups=("connect-*",))
-    found = connector_effects.carried_consequences({"one": settings}, mirror, ["offsets"], [])
+    event = SimpleNamespace(moves_group=lambda group: not group.startswith("connect-"))
+    found = replaced_topics._uncopied_consequences({"one": settings}, event, ["offsets"])
     assert [entry.kind for entry in found] == kinds
 
 
-def test_halted_and_unrelated_connectors_get_no_warning():
+def test_unrelated_connectors_get_no_warning():
     sinks = {"out": {"topics": "logs"}}
-    assert list(connector_effects._start_consequences(sinks, ["out"], is_source_lost=True)) == []
-    assert list(connector_effects.left_consequences(sinks, ["configs"], ["orders"])) == []
+    assert list(replaced_topics.left_consequences(sinks, ["configs"], ["orders"])) == []
 
 
 @pytest.mark.parametrize(
@@ -379,17 +383,17 @@ def test_the_workers_topics_are_looked_for_on_the_source_or_else_among_the_copie
             "plain": SimpleNamespace(format=None, is_certain=True),
         }
 
-    monkeypatch.setattr(connector_effects, "recognise_topics", recognise_topics)
+    monkeypatch.setattr(service_effects, "recognise_topics", recognise_topics)
     monkeypatch.setattr(
-        connector_effects, "repeat_consequences", lambda _, name, __: [warning("repeated", "", "", connectors=[name])]
+        replaced_topics, "repeat_consequences", lambda _, name, __: [warning("repeated", "", "", connectors=[name])]
     )
     values = {key: json.dumps(value).encode() for key, value in STORED.items()}
-    fix_results(monkeypatch, connector_effects, registry_urls=["new"])
-    fix_results(monkeypatch, connector_effects, NewestValues=SimpleNamespace(values=values, catch_up=lambda *_: None))
+    fix_results(monkeypatch, replaced_topics, registry_urls=["new"])
+    fix_results(monkeypatch, service_effects, NewestValues=SimpleNamespace(values=values, catch_up=lambda *_: None))
     listing = fixed_session(*map(listed_topic, ("connect-configs", "connect-status", "positions")))
     session, source = (listing, None) if is_lost else (fixed_session(), listing.cluster)
     mirror = MIRROR._replace(topics=("orders", "positions"))
-    found = list(connector_effects.connector_consequences(session, source, mirror, ["orders", *copied]))
+    found = list(connector_consequences(session, source, mirror, ["orders", *copied]))
     assert {entry.kind: entry.fields["connectors"] for entry in found} == expected
     assert not any("connect-status" in entry.advice for entry in found)
 

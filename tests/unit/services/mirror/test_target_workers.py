@@ -1,11 +1,13 @@
-"""The warning of a Connect worker that runs on the target of a mirror."""
+"""A mirror refuses to copy the topics of a Connect worker that runs on its target."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 from unittest.mock import MagicMock
 
 import pytest
 
 from logctl.client.admin.groups import GroupOverview
+from logctl.common.errors import Declined
 from logctl.services.mirror.admin import resume
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.model import target_workers
@@ -37,17 +39,17 @@ def target_with(monkeypatch, group="logctl-connect", state="Stable", protocol="c
         ({}, {"excluded_topics": (CONFIGS,)}, None),
     ],
 )
-def test_only_a_running_worker_of_selected_topics_is_named(monkeypatch, group, options, words):
+def test_only_a_running_worker_of_selected_topics_refuses_the_mirror(monkeypatch, group, options, words):
     target = target_with(monkeypatch, **group)
-    found = list(target_workers.worker_warnings(target, DEFINITION._replace(**options), MagicMock(), MagicMock()))
-    assert [words in text for text in found] == ([True] if words else [])
+    with pytest.raises(Declined, match=words) if words else nullcontext():
+        target_workers.refuse_workers(target, DEFINITION._replace(**options), MagicMock(), MagicMock())
 
 
-def test_resume_warns_of_the_worker(monkeypatch):
+def test_the_worker_refuses_a_resume(monkeypatch):
     control = MagicMock(phase=MagicMock(is_failed_over=False))
     monkeypatch.setattr(resume, "find_mirror", lambda *_: FoundMirror("back", DEFINITION, control))
     monkeypatch.setattr(resume, "read_positions", lambda *_: {})
     monkeypatch.setattr(resume, "_wait_for_deleted_copies", lambda _, mirror, __: mirror)
     monkeypatch.setattr(resume, "PlannedMirrorChange", lambda plan: plan)
-    [warning] = resume.ResumeMirror(()).resolve(MagicMock(cluster=target_with(monkeypatch))).consequences
-    assert "`logctl service stop connect`" in warning.message
+    with pytest.raises(Declined):
+        resume.ResumeMirror(()).resolve(MagicMock(cluster=target_with(monkeypatch)))

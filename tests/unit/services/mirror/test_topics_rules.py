@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import random
 from itertools import product
+from types import SimpleNamespace
 
 import pytest
+from support.fakes.fixed_results import fix_results
 
+from logctl.admin.acls.rules import Rule, entry_of
 from logctl.client.admin.configs import TopicSettings
-from logctl.services.mirror.model.acl_rules import translate_acls
+from logctl.services.mirror.model import acl_safeguards
+from logctl.services.mirror.model.acl_rules import TranslatedAcls, translate_acls
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.topic_settings import harm_to_copies, plan_settings, tombstone_retention_ms
@@ -123,3 +127,14 @@ def test_the_target_never_allows_more_than_the_source_and_as_much_on_mirrored_to
         for name in names:
             before, after = may_read(source, name), may_read(target, definition.target_topic(name))
             assert after == before if name in mirrored else after <= before, (seed, name)
+
+
+@pytest.mark.parametrize("takes_ranges", [False, True])
+def test_a_deny_for_an_address_range_is_never_dropped(monkeypatch, takes_ranges):
+    fix_results(monkeypatch, acl_safeguards, range_support=SimpleNamespace(accepted=takes_ranges))
+    allow, deny = (
+        entry_of(Rule("User:ann", "10.0.0.0/8", "topic", "orders", "literal", "read", permission))
+        for permission in ("allow", "deny")
+    )
+    copied, problems = acl_safeguards.for_target(None, TranslatedAcls({allow, deny}, set(), 0, {}), None)
+    assert (copied.now, len(problems)) == (({allow, deny}, 0) if takes_ranges else ({deny._replace(host="*")}, 1))

@@ -1,5 +1,6 @@
 """Which queries a failover, a repeated input or an erasure concerns, and which restart each of them is to get."""
 
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -8,11 +9,13 @@ from support.fakes.sql_queries import definitions_of, mirror_of, query, restarts
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.health.findings import FindingSeverity
+from logctl.admin.restoring.replaced import ReplacedTopics
 from logctl.common.errors import OperationFailed
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.sql.admin import erased_keys
 from logctl.services.sql.admin.health import findings_of_queries
-from logctl.services.sql.admin.queries import failover_effects, mirror_advice, reads, repeated_input
+from logctl.services.sql.admin.queries import mirror_advice, reads, repeated_input, replaced_topics
 from logctl.services.sql.admin.queries.recomputing import recovery_advice, writers_first
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.input_history import InputHistory, result_changes
@@ -110,24 +113,29 @@ def preview(monkeypatch):
         session = fixed_session(*(listed_topic(name, 2) for name in ALL_TOPICS))
         on_target = definitions_of(*own, *(queries if DEFINITIONS_TOPIC in copied else ()))
         monkeypatch.setattr(
-            failover_effects,
+            replaced_topics,
             "read_definitions",
             lambda cluster, _: on_target if cluster is session.cluster else definitions_of(*queries),
         )
         positions = {entry.id: [SimpleNamespace(topic="sales", partition=0, offset=offset)] for entry in own}
-        fix_results(monkeypatch, failover_effects, failovers_in=[(None if is_lost else object(), mirror, copied)])
+        event = failover_event(mirror, copied, None if is_lost else object())
         fix_results(
             monkeypatch,
-            failover_effects,
+            replaced_topics,
             has_saved_state=has_state,
             input_histories=histories or {},
             query_positions=positions,
         )
-        fix_results(monkeypatch, failover_effects, local_copies=copies or [mirror_of(" ".join(copied))])
+        fix_results(monkeypatch, replaced_topics, local_copies=copies or [mirror_of(" ".join(copied))])
         fix_results(monkeypatch, mirror_advice, input_histories={})
-        return {entry.kind: entry for entry in failover_effects.failover_consequences(Plan(""), session)}
+        return {entry.kind: entry for entry in replaced_topics.HOOK.consequences(session, event)}
 
     return consequences
+
+
+def failover_event(mirror, copied, source):
+    names, moves = {name: mirror.target_topic(name) for name in copied}, partial(is_followed, mirror)
+    return ReplacedTopics(names, {}, None, moves, source is not None, mirror=mirror.name, source=source)
 
 
 def named(consequences):

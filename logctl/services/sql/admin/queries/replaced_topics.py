@@ -1,28 +1,26 @@
-"""The consequences of a failover for continuous SQL queries. sql/model/mirrored.py has the rules."""
+"""What a failover or a restore means for continuous SQL queries. sql/model/mirrored.py has the rules."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, unknown, warning
-from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.resource_kinds import AddedConsequences
+from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
+from logctl.admin.restoring.replaced import ReplacedTopics, ReplacedTopicsHook
 from logctl.client.routing import Cluster
 from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
-from logctl.services.mirror.admin.service_effects import failovers_in
-from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.local_copies import local_copies
+from logctl.services.sql.admin.definitions.new_queries import record_ranges
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.queries.mirror_advice import INEXACT_AFTER_LOSS, advice_after_loss
-from logctl.services.sql.admin.queries.positions import has_saved_state, query_positions
-from logctl.services.sql.admin.queries.recomputing import input_histories, writers_first
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.services.sql.model.input_history import result_changes
+from logctl.services.sql.admin.queries.positions import committed_offsets, has_saved_state, query_positions
+from logctl.services.sql.admin.queries.recomputing import input_histories, recovery_advice, writers_first
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.input_history import InputHistory, result_changes
 from logctl.services.sql.model.mirrored import (
     competing_mirror,
     restart_command,
@@ -30,7 +28,7 @@ from logctl.services.sql.model.mirrored import (
     skipping_advice,
     uncounted_inputs,
 )
-from logctl.services.sql.model.saved_state import needs_state
+from logctl.services.sql.model.saved_state import needs_state, saved_state
 from logctl.wire.primitives import uuid_text
 
 _NAMED_QUERIES: Final = 100
@@ -43,32 +41,26 @@ def _saving_advice() -> str:
     )
 
 
-def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the consequences of each failover in the plan."""
-    for failover in failovers_in(plan, session):
-        yield from _query_consequences(session, *failover)
-
-
-def _query_consequences(
-    session: Session, source: Cluster | None, definition: MirrorDefinition, copied: Collection[str]
-) -> Iterator[Consequence]:
-    """Yield what the queries of both clusters need. `source` is None if it is lost. `copied`: the source's names."""
-    session.deadline.renew()
+def _consequences(session: Session, event: ReplacedTopics) -> Iterator[Consequence]:
     try:
-        on_target = _queries(session, session.cluster)
-        own = _runnable(session, on_target)
-        on_source = [query for query in on_target if query not in own] if source is None else _queries(session, source)
-        is_carried = DEFINITIONS_TOPIC in copied and not definition.has_prefix
-        affected = [query for query in on_source if any(topic in copied for topic in query.input_topics)]
-        if is_carried:
-            moving = [query for query in affected if query.id not in {entry.id for entry in own}]
-            yield from _of_carried(session, moving, on_source, definition, copied, source)
-        else:
-            written = {query.sink.topic for query in own}
-            yield from _of_left([query for query in affected if query.sink.topic not in written], definition)
-        yield from _of_target(session, own, definition)
-    except (OperationFailed, DeadlineExceeded) as error:
-        yield unknown(f"cannot check whether SQL queries use the mirrored topics: {error.message}")
+        yield from _after_failover(session, event) if event.mirror else _after_restore(session, event)
+    except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
+        yield unknown(f"cannot check whether SQL queries use the topics: {error.message}")
+
+
+def _after_failover(session: Session, event: ReplacedTopics) -> Iterator[Consequence]:
+    """Yield what the queries of both clusters need."""
+    on_target, source = _queries(session, session.cluster), event.source
+    own = _runnable(session, on_target)
+    on_source = [query for query in on_target if query not in own] if source is None else _queries(session, source)
+    affected = [query for query in on_source if any(topic in event.names for topic in query.input_topics)]
+    if event.keeps(DEFINITIONS_TOPIC):
+        moving = [query for query in affected if query.id not in {entry.id for entry in own}]
+        yield from _of_carried(session, moving, on_source, event)
+    else:
+        written = {query.sink.topic for query in own}
+        yield from _of_left([query for query in affected if query.sink.topic not in written], event)
+    yield from _of_target(session, own, event.mirror)
 
 
 def _queries(session: Session, cluster: Cluster) -> list[QueryDefinition]:
@@ -94,10 +86,10 @@ def _about(queries: Sequence[QueryDefinition], effect: Consequence) -> Consequen
     return effect._replace(message=f"{subject}: {effect.message}", fields={"queries": ids})
 
 
-def _of_left(queries: Sequence[QueryDefinition], definition: MirrorDefinition) -> Iterator[Consequence]:
+def _of_left(queries: Sequence[QueryDefinition], event: ReplacedTopics) -> Iterator[Consequence]:
     if not queries:
         return
-    if definition.has_prefix:
+    if not all(map(event.keeps, event.names)):
         advice = "define the queries on the target with the prefixed topics, and with result topics of their own"
     else:
         advice = f"to carry the queries over, first add --topic {DEFINITIONS_TOPIC} to `mirror run`"
@@ -112,10 +104,9 @@ def _of_carried(
     session: Session,
     queries: Sequence[QueryDefinition],
     all_queries: Sequence[QueryDefinition],
-    definition: MirrorDefinition,
-    copied: Collection[str],
-    source: Cluster | None,
+    event: ReplacedTopics,
 ) -> Iterator[Consequence]:
+    copied, source = event.names, event.source
     if not queries:
         return
     if missing := sorted({topic for query in queries for _, topic in query.topic_rights if topic not in copied}):
@@ -124,16 +115,14 @@ def _of_carried(
         yield _about(lacking, warning("sql-topics-left-out", effect, "first run the mirror with these topics too"))
 
     def has_offsets(query: QueryDefinition) -> bool:
-        return is_followed(definition, query.group_id)
+        return event.moves_group(query.group_id)
 
     if source is None:
         advice = advice_after_loss(session, queries, all_queries, has_offsets)
         yield _about(queries, warning("sql-inconsistent-results", INEXACT_AFTER_LOSS, advice))
         return
     inputs = {topic for query in queries for topic in query.input_topics}
-    own = [
-        entry for entry in local_copies(session.cluster, inputs, session.deadline) if entry.mirror == definition.name
-    ]
+    own = [entry for entry in local_copies(session.cluster, inputs, session.deadline) if entry.mirror == event.mirror]
     uncounted = [query for query in queries if any(uncounted_inputs(query, entry) for entry in own)]
 
     def has_state(query: QueryDefinition) -> bool:
@@ -164,9 +153,7 @@ def _of_carried(
         )
 
 
-def _of_target(
-    session: Session, queries: Sequence[QueryDefinition], definition: MirrorDefinition
-) -> Iterator[Consequence]:
+def _of_target(session: Session, queries: Sequence[QueryDefinition], mirror: str) -> Iterator[Consequence]:
     """Yield a warning for each query of the target that will fail. The mirror is judged as if it had failed over."""
     if not queries:
         return
@@ -175,7 +162,7 @@ def _of_target(
     ended = [
         entry._replace(phase=entry.phase._replace(failed_over_ms=ended_ms), is_switching=False)
         for entry in local_copies(session.cluster, topics, session.deadline)
-        if entry.mirror == definition.name
+        if entry.mirror == mirror
     ]
     positions = query_positions(session.cluster, queries, session.deadline) if ended else {}
     for query in queries:
@@ -191,4 +178,66 @@ def _of_target(
             yield _about([query], warning("sql-results-copied", effect, advice))
 
 
-ADDED_CONSEQUENCES: Final = AddedConsequences(failover_consequences)
+def _after_restore(session: Session, event: ReplacedTopics) -> Iterator[Consequence]:
+    """Yield a warning for the queries that use the restored topics, with the commands that start them again."""
+    topics, is_carried = event.restored, event.keeps(DEFINITIONS_TOPIC)
+    queries = _saved_queries(event) if is_carried else _queries(session, session.cluster)
+    if not queries:
+        return
+    existing, _ = topics_of(session.cluster, session.cluster.refresh(session.deadline, None))
+    ids = {name: topic.id_text for name, topic in existing.items()}
+
+    def replaced(query: QueryDefinition) -> set[str]:
+        return {name for name, known in query.topic_ids.items() if ids.get(name) != known}.union(topics)
+
+    def has_records(name: str) -> bool:
+        if name in topics:
+            return topics[name].has_records
+        return name in existing and any(end > first for first, end in record_ranges(session, existing[name]))
+
+    def has_group(query: QueryDefinition, name: str) -> bool:
+        if name in topics:
+            return query.group_id in topics[name].commits
+        return any(
+            topic == name for topic, _ in committed_offsets(session.cluster, [query], session.deadline)[query.id]
+        )
+
+    def has_offsets(query: QueryDefinition) -> bool:
+        """Return whether --from committed doubles no results. It reads an input without offsets from the beginning,
+        which is right if that input or the result topic is empty."""
+        streams = {relation.topic for relation in query.inputs if relation.kind == "STREAM"}
+        reread = (name for name in streams & replaced(query) if not has_group(query, name))
+        return not (any(map(has_records, reread)) and has_records(query.sink.topic))
+
+    def has_state(query: QueryDefinition) -> bool:
+        """Return whether all inputs are replaced, and a changelog belongs to their offsets."""
+        if not (set(query.input_topics) <= replaced(query) and has_records(query.changelog_topic)):
+            return False
+        if (head := topics.get(min(query.input_topics))) is None:
+            return has_saved_state(session.cluster, query, session.deadline)
+        return any(saved_state(query, metadata) for metadata in head.commits.get(query.group_id, ()))
+
+    changed = set(topics).union(*map(replaced, queries if is_carried else ()))
+    if failing := [query for query in queries if any(topic in changed for _, topic in query.topic_rights)]:
+        saved = {
+            name: InputHistory(one.cleanup_policy, one.first_offsets, one.topic_id) for name, one in topics.items()
+        }
+        starts = {
+            query.id: restart_start(query, has_moved_offsets=has_offsets(query), has_state=has_state(query))
+            for query in failing
+        }
+        advice = recovery_advice(
+            failing, queries, input_histories(session, queries) | saved, starts, "after the restore"
+        )
+        effect = "a query cannot continue on a restored topic, and will fail"
+        yield _about(failing, warning("restore-fails-queries", effect, advice))
+
+
+def _saved_queries(event: ReplacedTopics) -> list[QueryDefinition]:
+    definitions = SqlDefinitions()
+    for key, value in event.newest_values(DEFINITIONS_TOPIC).items():
+        definitions.apply(key, value)
+    return list(definitions.queries.values())
+
+
+HOOK: Final = ReplacedTopicsHook(_consequences)
