@@ -23,6 +23,16 @@ class SchemaHazard(NamedTuple):
     path: str
     message: str
 
+    @property
+    def alters_values(self) -> bool:
+        """Whether a stored value gets another meaning. A default is no stored value."""
+        return self.kind not in ("DEFAULT_CHANGED", "NOT_COMPARED")
+
+
+def failing_hazards(found: Iterable[SchemaHazard], is_strict: bool | None) -> list[SchemaHazard]:
+    """Return all hazards with --strict, none with --no-strict, and otherwise those that alter stored values."""
+    return [hazard for hazard in found if (hazard.alters_values if is_strict is None else is_strict)]
+
 
 def hazards(new: Schema, earlier: Sequence[tuple[int, Schema]]) -> list[SchemaHazard]:
     """Return the hazards that `new` introduces. `earlier` is oldest first."""

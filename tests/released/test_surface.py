@@ -27,6 +27,21 @@ class Break(NamedTuple):
 
 BREAKS: Final[list[Break]] = [
     Break(
+        names=("python kafka.backup.create(): fail_on_gaps",),
+        gain="A backup with a gap no longer passes for complete.",
+        step="`backup create` exits with 4 after a gap",
+    ),
+    Break(
+        names=("python kafka.node.install(): secure",),
+        gain="No new cluster is open to the network unasked.",
+        step="Add `--insecure` to a `node install` of a new cluster",
+    ),
+    Break(
+        names=("python kafka.schema.check(): strict", "python kafka.schema.register(): strict"),
+        gain="No new schema changes what stored values mean unasked.",
+        step="Add `--no-strict` for the former behaviour",
+    ),
+    Break(
         names=("command partition moves", "csv partition moves", "json partition moves *"),
         gain="One command shows the moves, together with their reassignments and throttles.",
         step="Replace `partition moves` with `reassign status`",

@@ -101,7 +101,7 @@ class SchemaCommands(Commands):
             "NONE"] | None = None,
         format: Literal["avro", "json", "protobuf"] | None = None,
         reference: Settings = OMITTED,
-        strict: bool = False,
+        strict: bool | None = None,
     ) -> Rows[rows.ListedIncompatibility]:
         """Check that a schema is compatible with earlier versions, and name the fields that break readers.
 
@@ -117,8 +117,8 @@ class SchemaCommands(Commands):
             reference: A schema that the schema file refers to, as NAME=SUBJECT[:VERSION], or as NAME=FILE when checking
                 against files (--against). NAME is the Avro type name, Protobuf import or JSON Schema $ref in the schema
                 file.
-            strict: Fail on a compatible change that can corrupt values, such as a decimal's scale, a timestamp's unit,
-                a field number that is swapped or used again, or a default. Default: a warning.
+            strict: A compatible change fails if it alters stored values, such as a decimal's scale, a timestamp's unit
+                or a reused field number. --strict also fails for a changed default, and --no-strict for neither.
         """
         return self._read("schema check", locals())
 
@@ -158,7 +158,7 @@ class SchemaCommands(Commands):
         format: Literal["avro", "json", "protobuf"] | None = None,
         reference: Settings = OMITTED,
         normalize: bool = False,
-        strict: bool = False,
+        strict: bool | None = None,
     ) -> Plan:
         """Register a schema as the next version of a subject, unless the subject has that schema.
 
@@ -171,8 +171,8 @@ class SchemaCommands(Commands):
             reference: A registered schema that the schema file refers to. NAME is the Avro type name, Protobuf import
                 or JSON Schema $ref in the file. Default VERSION: the latest.
             normalize: Let the registry normalize the schema before registering it.
-            strict: Fail on a compatible change that can corrupt values, such as a decimal's scale, a timestamp's unit,
-                a field number that is swapped or used again, or a default. Default: a warning.
+            strict: A compatible change fails if it alters stored values, such as a decimal's scale, a timestamp's unit
+                or a reused field number. --strict also fails for a changed default, and --no-strict for neither.
         """
         return self._change("schema register", locals())
 

@@ -48,16 +48,17 @@ _MaxDropped = Annotated[
         "--max-dropped",
         metavar="N",
         min=0,
-        help="With --strict, accept up to this many dropped records from each upstream query. Default: 0.",
+        help="Accept up to this many dropped records from each upstream query. Default: 0.",
     ),
 ]
 _Strict = Annotated[
-    bool,
+    bool | None,
     typer.Option(
-        "--strict",
-        help="Fail the query at a record that cannot be decoded or a calculation that fails, and if a stream or table "
-        "may be out of date, lacks records that its queries dropped, or hides a topic that gives another answer. "
-        "Default: the statement continues, with a notice.",
+        "--strict/--no-strict",
+        help="A result is incomplete if a record cannot be decoded, a calculation fails, or a stream or table may be "
+        "out of date or lacks dropped records. --strict fails at once, also for a hidden topic with another answer, "
+        "and --no-strict accepts the result. Default: print the rows, and exit with 4.",
+        show_default=False,
     ),
 ]
 _FromBeginning = Annotated[
@@ -96,7 +97,7 @@ def run_sql(
     common: StatementOptions,
     statement: _Statement = None,
     files: _File = None,
-    strict: _Strict = False,
+    strict: _Strict = None,
     max_dropped: _MaxDropped = None,
     from_beginning: _FromBeginning = False,
     engine: _Engine = SqlEngine.LOGCTL,
@@ -129,10 +130,9 @@ def run_sql(
     from logctl.services.sql.admin.answer import SqlOptions
     from logctl.services.sql.model.packages import require_sql_packages
 
-    if max_dropped is not None and not strict:
-        raise UsageError("--max-dropped applies only with --strict", "add --strict, or leave out --max-dropped")
     options = SqlOptions(
-        strict=strict,
+        strict=bool(strict),
+        accepts_gaps=strict is False,
         max_dropped=max_dropped or 0,
         masks=_checked_masks(masks or ()),
         parquet_file=_parquet_file(parquet, overwrite),

@@ -139,7 +139,9 @@ class StatementRunner:
                 row_count += len(batch)
                 if answer.is_endless:
                     noted = _note(answer.notices, noted)
-            failure = None
+            failure = None if answer.is_endless else answer.incompleteness()
+            if failure is not None and writer is not None and not row_count:
+                writer.write(())
         except LogctlError as error:
             failure = error
             raise
@@ -154,6 +156,8 @@ class StatementRunner:
             _note(answer.notices, noted)
         if writer is not None and layout.form in (Format.TABLE, Format.WIDE) and output.terminal_width():
             output.note(f"{counted(row_count, 'row')} in {progress.elapsed_s:.1f} s")
+        if failure is not None and not self._options.accepts_gaps:
+            raise failure
 
 
 def _parsed(statement: ScriptStatement) -> SqlStatement | None:

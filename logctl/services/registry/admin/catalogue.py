@@ -35,10 +35,11 @@ _References = Annotated[
     ),
 ]
 _Strict = Annotated[
-    bool,
+    bool | None,
     Argument(
-        "Fail on a compatible change that can corrupt values, such as a decimal's scale, a timestamp's unit, a field "
-        "number that is swapped or used again, or a default. Default: a warning."
+        "A compatible change fails if it alters stored values, such as a decimal's scale, a timestamp's unit or a "
+        "reused field number. --strict also fails for a changed default, and --no-strict for neither.",
+        option="--strict/--no-strict",
     ),
 ]
 _Globally = Annotated[
@@ -159,7 +160,7 @@ def check(
             "NAME=SUBJECT[:VERSION]",
         ),
     ] = None,
-    strict: _Strict = False,
+    strict: _Strict = None,
 ) -> View:
     """Check that a schema is compatible with earlier versions, and name the fields that break readers.
 
@@ -226,7 +227,7 @@ def register(
     file_format: _Format = None,
     reference: _References = None,
     normalize: Annotated[bool, Argument("Let the registry normalize the schema before registering it.")] = False,
-    strict: _Strict = False,
+    strict: _Strict = None,
 ) -> Unresolved:
     """Register a schema as the next version of a subject, unless the subject has that schema.
 

@@ -13,6 +13,7 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import source_name
 from logctl.common.patterns import EVERYTHING, matches, report_listed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
+from logctl.schemas.hazards import failing_hazards
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource
 from logctl.schemas.registry_loader import SchemaLoader
 from logctl.services.registry.admin import listing
@@ -159,7 +160,7 @@ def subject_check_view(
     level: str | None,
     format_name: str | None,
     references: Mapping[str, str],
-    is_strict: bool,
+    is_strict: bool | None,
 ) -> View:
     source, name = read_schema(file, format_name, parse_references(references)), source_name(file)
     verdict = judge(registry_of(session), subject, source, name, level=level)
@@ -179,7 +180,7 @@ def files_check_view(
     level: str,
     format_name: str | None,
     references: Mapping[str, str],
-    is_strict: bool,
+    is_strict: bool | None,
 ) -> View:
     verdict = judge_files(file, earlier, format_name, references, level)
     compared = list(enumerate(earlier, 1))[0 if level.endswith("_TRANSITIVE") else -1 :]
@@ -189,7 +190,7 @@ def files_check_view(
     return _check_view(session, source_name(file), target, verdict, is_strict)
 
 
-def _check_view(session: Session, name: str, target: str, verdict: SchemaVerdict, is_strict: bool) -> View:
+def _check_view(session: Session, name: str, target: str, verdict: SchemaVerdict, is_strict: bool | None) -> View:
     for warning in (*verdict.warnings, *(hazard.message for hazard in verdict.hazards)):
         session.front_end.warn(warning)
     items: list[listing.ListedIncompatibility] = [
@@ -214,7 +215,7 @@ def _check_view(session: Session, name: str, target: str, verdict: SchemaVerdict
     result = f"{name} is compatible with {target} at the level {level}"
     if hazards:
         result += f", but {counted(len(hazards), 'change')} can corrupt values"
-    return view._replace(plain=result, outcome="failed" if hazards and is_strict else "ok")
+    return view._replace(plain=result, outcome="failed" if failing_hazards(verdict.hazards, is_strict) else "ok")
 
 
 def settings_view(session: Session, subjects: Sequence[str]) -> View:

@@ -58,7 +58,7 @@ class RegisterSchema(NamedTuple):
     """`origin` names the schema in messages. For a plan with earlier steps: `level` is the level that they give the
     subject, and `pending` are the subjects that they register; a schema that refers to one of these is checked only by
     the registry, when its step runs. `is_declared`: by a state file.
-    `is_strict`: a hazard refuses the schema."""
+    `is_strict`: the value of --strict, as for `failing_hazards`."""
 
     subject: str
     source: SchemaSource
@@ -67,7 +67,7 @@ class RegisterSchema(NamedTuple):
     level: str | None = None
     pending: frozenset[str] = frozenset()
     is_declared: bool = False
-    is_strict: bool = False
+    is_strict: bool | None = None
 
     def check(self) -> None:
         check_subject(self.subject)
@@ -104,22 +104,26 @@ class RegisterSchema(NamedTuple):
         if self.is_strict and verdict["hazards"]:
             raise OperationFailed(
                 f"{self.origin} can corrupt values of subject {self.subject}: {_joined(verdict['hazards'])}",
-                "add a new field instead of changing a field, or accept the change by registering without --strict",
+                "add a new field instead of changing a field, or accept the change with --no-strict",
             )
         version = max([latest or 0, *state["stored"]]) + 1
         before = {"latest": latest, "id": state["id"]} if latest else {"latest": None}
         change = Change(resource, before, {"latest": version, BY_STEP: True})
         step = self._step(verdict, latest, version)
         warnings = [warning("schema-doubtful", text) for text in verdict["warnings"]]
-        warnings += (
-            warning("schema-alters-values", f"subject {self.subject}: {hazard}", subject=self.subject)
-            for hazard in verdict["hazards"]
-        )
+        for hazard in verdict["hazards"]:
+            message = f"subject {self.subject}: {hazard}"
+            if hazard in verdict["altering"]:
+                advice = "add a new field instead of changing a field"
+                warnings.append(warning("schema-alters-values", message, advice, subject=self.subject))
+            else:
+                warnings.append(warning("schema-doubtful", message, subject=self.subject))
         if self.is_declared and latest is None and state["stored"]:
             warnings.append(warning("versions-stay-deleted", _stay_deleted(self.subject, state["stored"])))
-        return Plan(
+        plan = Plan(
             title, (change,), (step,), consequences=tuple(warnings), wants=SnapshotRequest(resources=(resource,))
         )
+        return plan.allowing("schema-alters-values") if self.is_strict is False else plan
 
     def _step(self, verdict: Mapping[str, Any], latest: int | None, version: int) -> Step:
         schema = {**self.source.body(), "references": verdict["references"]}
@@ -142,7 +146,7 @@ class RegisterFile(NamedTuple):
     file_format: str | None
     references: tuple[SchemaReference, ...]
     normalize: bool
-    is_strict: bool
+    is_strict: bool | None
 
     def check(self) -> None:
         check_subject(self.subject)
@@ -176,7 +180,7 @@ def observe_verdicts(session: Session, names: tuple[str, ...]) -> ObservedStates
 def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
     subject, body, origin, normalize, level, is_pending = json.loads(name)
     source = SchemaSource.from_body(body)
-    state: dict[str, Any] = {"registered": None, "problems": [], "warnings": [], "hazards": []}
+    state: dict[str, Any] = {"registered": None, "problems": [], "warnings": [], "hazards": [], "altering": []}
     if is_pending:
         latest = registry.version(subject)
     else:
@@ -186,6 +190,7 @@ def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
         state |= {"level": verdict.level, "warnings": list(verdict.warnings), "ambiguity": verdict.ambiguity}
         state["problems"] = [problem.message for problem in verdict.problems]
         state["hazards"] = [hazard.message for hazard in verdict.hazards]
+        state["altering"] = [hazard.message for hazard in verdict.hazards if hazard.alters_values]
     if latest is None:
         diff = diff_lines(None, source, "(no version)", origin)
     else:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import OperationFailed, PartialFailure
 from logctl.services.sql.model.continuous.plan import SqlColumn
 
 if TYPE_CHECKING:
@@ -20,6 +20,12 @@ class OutdatedRelation(OperationFailed):
     """A strict query reads a stream or table that may lack results."""
 
 
+class GapNotice(str):
+    """A notice that the result lacks records or values."""
+
+    __slots__ = ()
+
+
 class SqlOptions(NamedTuple):
     """`strict`: an unreadable record, a failed calculation or an outdated stream or table is an error. So are records
     that queries have dropped and a hidden topic with another answer, unless `is_playbook_check`.
@@ -29,7 +35,7 @@ class SqlOptions(NamedTuple):
     not set. `on_progress(records_read, records_total)` is called on the caller's thread. `cancelled`: set it from any
     thread to stop an ad-hoc query that has not returned its answer yet; `ask` then raises Cancelled.
     `merges_updates`: SET 'cache.max.bytes.buffering' above 0. `idle_wait_ms`: SET 'max.task.idle.ms'.
-    `max_dropped`: how many records each upstream query may have dropped under `strict`."""
+    `max_dropped`: how many records each upstream query may have dropped. `accepts_gaps`: --no-strict."""
 
     strict: bool = False
     masks: tuple[str, ...] = ()
@@ -43,6 +49,7 @@ class SqlOptions(NamedTuple):
     merges_updates: bool = False
     idle_wait_ms: int | None = None
     max_dropped: int = 0
+    accepts_gaps: bool = False
     is_playbook_check: bool = False
 
     def with_property(self, statement: SetProperty, initial: SqlOptions) -> SqlOptions:
@@ -79,6 +86,13 @@ class SqlAnswer:
         """The rows, once. A push query gives empty lists while it waits. Ends early after `cancel`."""
         while not self.is_cancelled and (batch := next(self._batches, None)) is not None:
             yield batch
+
+    def incompleteness(self) -> PartialFailure | None:
+        """Return the error of a result that lacks something, after its last batch."""
+        if not (count := sum(isinstance(notice, GapNotice) for notice in self.notices)):
+            return None
+        message = f"the result is incomplete, as {count} of its notices say{'s' * (count == 1)}"
+        return PartialFailure(message, [], "add --no-strict to accept such a result")
 
     def cancel(self) -> None:
         """From any thread."""

@@ -16,7 +16,7 @@ import duckdb
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Outcomes, explained
-from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -27,7 +27,7 @@ from logctl.client.producing.partitioner import DEFAULT_PARTITIONER
 from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.sql.admin.definitions.new_queries import existing_topic, refuse_reserved_topic
-from logctl.services.sql.admin.definitions.plans import PlannedStatement, relation_resource, relation_state
+from logctl.services.sql.admin.definitions.plans import relation_resource, relation_state
 from logctl.services.sql.admin.definitions.rules import find_relation, label
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.registry_schemas import registry_schemas
@@ -54,7 +54,7 @@ class InsertRows(NamedTuple):
     def check(self) -> None:
         """The parser has checked the statement."""
 
-    def resolve(self, session: Session) -> PlannedStatement:
+    def resolve(self, session: Session) -> ReadyPlan:
         definitions = read_definitions(session.cluster, session.deadline)
         relation = find_relation(definitions, self.statement.name)
         refuse_reserved_topic(session, relation.topic, existing_topic(session, relation.topic))
@@ -78,7 +78,7 @@ class InsertRows(NamedTuple):
             if doubt := placement_warning(session.cluster, relation.topic, DEFAULT_PARTITIONER, option):
                 warnings.append(warning("key-placement", doubt))
             session.deadline.renew()
-        return PlannedStatement(
+        return ReadyPlan(
             Plan(
                 f"insert into {label(relation)}",
                 (Change(resource, relation_state(relation), {BY_STEP: True}),),

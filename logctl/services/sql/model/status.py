@@ -105,6 +105,8 @@ class QueryStatus(NamedTuple):
     """The records and results that were left out because the result topic would refuse their time."""
     last_drop_ms: int | None = None
     """When `late`, `unreadable`, `failed_rows` or `mistimed` last rose."""
+    caught_up_ms: int | None = None
+    """The query has read all records that its tables had at this time (`server/tombstones.py`)."""
 
     def is_stale(self, now_ms: int) -> bool:
         """Whether no instance looks after the query: its instance has stopped, or the heartbeats have."""

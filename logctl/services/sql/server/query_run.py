@@ -59,6 +59,7 @@ from logctl.services.sql.server.rebuild import (
 )
 from logctl.services.sql.server.state_folder import QueryStore
 from logctl.services.sql.server.time_limit import ResultTimeLimit
+from logctl.services.sql.server.tombstones import TombstoneWatch
 from logctl.wire.records import NewRecord
 
 CHANGELOG_CHECK_S: Final = 30.0
@@ -121,6 +122,9 @@ class QueryRun:
         if self._store is not None:
             with suppress(duckdb.Error):
                 self._store.close()
+
+    def watch_tombstones(self, caught_up_ms: int | None) -> TombstoneWatch:
+        return TombstoneWatch(self._cluster, self._query, caught_up_ms, self._lifetime)
 
     def _deadline(self) -> Deadline:
         return Deadline(TIMEOUT_S, whole=self._lifetime)

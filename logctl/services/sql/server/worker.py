@@ -105,7 +105,10 @@ class QueryWorker:
             self._enter("starting")
         with self._new_run(query, lifetime) as run:
             run.open(self._settings.memory_bytes, self.status, self._announce)
+            tombstones = run.watch_tombstones(self.status.caught_up_ms)
             while not lifetime.cancelled:
+                tombstones.check(run.checkpoint.offsets)
+                self.status = self.status._replace(caught_up_ms=tombstones.caught_up_ms)
                 run.advance()
                 self._take(run.checkpoint, state_rows=run.state_rows, **run.changelog_status())
                 self._log_changelog_problem()

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 
-from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.runner import Confirmation, plan_change
 from logctl.client.election import GroupElection
 from logctl.common.errors import LogctlError
@@ -102,15 +102,6 @@ def test_refused_statements_leave_nothing_behind(operator) -> None:
         assert message in operator.run("query", "apply", statement, code=code).err
     assert "INVALID_REPLICATION_FACTOR" in operator.run("query", "apply", into("REPLICAS=3"), code=1).err
     assert (operator.topics(), set(operator.definitions().relations)) == ({"orders", "LARGE"}, {"ORDERS", "LARGE"})
-
-
-def test_a_result_with_fewer_replicas_than_its_source_is_a_warning(operator, monkeypatch) -> None:
-    operator.apply(ORDERS)
-    assert "too few brokers" not in operator.apply(TOTALS).err
-    monkeypatch.setattr(Topic, "replication_factor", 3)  # as if two brokers were down
-    said = operator.run("query", "apply", LARGE, "--dry-run")
-    assert "topic LARGE gets only 1 replica instead of the 3 of its source topic orders" in said.out + said.err
-    assert "reassign execute --replication-factor LARGE=3" in said.out + said.err
 
 
 def test_masks_and_read_only_refuse_writes(operator) -> None:

@@ -11,6 +11,7 @@ from typing import Final
 import duckdb
 
 from logctl.common.errors import OperationFailed
+from logctl.services.sql.admin.answer import GapNotice
 from logctl.services.sql.model.adhoc.failures import failure_sentence
 from logctl.services.sql.model.adhoc.syntax import TableReference
 from logctl.services.sql.model.adhoc.syntax_trees import SyntaxNode, nodes_in
@@ -43,7 +44,9 @@ class PullAttempts:
             names = ", ".join(translation.ksql_names)
             self.notices.append(f"the query reads a stream or table, so KSQL's meaning holds for topics too: {names}")
         if self._failure:
-            self.notices.append(f"the query used NULL for each failed calculation; the first: {self._failure}")
+            self.notices.append(
+                GapNotice(f"the query used NULL for each failed calculation; the first: {self._failure}")
+            )
         return translation.query(is_lenient=bool(self._failure))
 
     def tolerates(self, error: duckdb.Error) -> bool:

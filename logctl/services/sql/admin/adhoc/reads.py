@@ -27,7 +27,7 @@ from logctl.client.routing import refusal
 from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, NotFound, OperationFailed
 from logctl.services.sql.admin.adhoc.file_schemas import FileSchemas, with_prefix
-from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.answer import GapNotice, SqlOptions
 from logctl.services.sql.admin.masking import chunk_masker, masking_rules
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.schemas import FILE_PREFIXES, MaskedSchemas, SqlSchemas
@@ -212,7 +212,7 @@ class AdhocReads:
             others = f" and in {len(stopped) - 1:,} more of the partitions" if len(stopped) > 1 else ""
             where = f"in partition {stopped[0][0]} at offset {stopped[0][1]}{others}"
             advice = "the result lacks all later records; repeat the query when the transaction has ended"
-            self.notices[f"topic {topic}: reading stopped at an open transaction {where}; {advice}"] = None
+            self.notices[GapNotice(f"topic {topic}: reading stopped at an open transaction {where}; {advice}")] = None
 
     def partition_count(self, topic: str) -> int:
         return len(self._held[topic])
@@ -235,7 +235,7 @@ class AdhocReads:
         held = self._held[gone.partition[0]]
         for place, now in ranges(self._session.cluster, held, True, self._deadline()).items():
             held[place] = held[place]._replace(first=max(held[place].first, now.first))
-        self.notices[f"{gone.message}; the result lacks those records"] = None
+        self.notices[GapNotice(f"{gone.message}; the result lacks those records")] = None
 
     def chunks(
         self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool = False, identify: KeyIdentities | None = None

@@ -10,6 +10,7 @@ import numpy as np
 
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.adhoc.reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans, sample_spans
+from logctl.services.sql.admin.answer import GapNotice
 from logctl.services.sql.admin.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds, read_bounds
 from logctl.services.sql.model.adhoc.split_keys import SplitKeys
@@ -64,7 +65,7 @@ def unreadable_notice(topic: str, unreadable: RecordCount, outcome: str) -> list
     partition, offset, reason = unreadable.first
     records = "1 record" if unreadable.count == 1 else f"{unreadable.count:,} records"
     sentence = f"topic {topic}: {records} could not be read ({outcome}); the first is in partition {partition}"
-    return [f"{sentence} at offset {offset}: {reason}"] if unreadable.count else []
+    return [GapNotice(f"{sentence} at offset {offset}: {reason}")] if unreadable.count else []
 
 
 def unreadable_failure(topic: str, unreadable: RecordCount) -> OperationFailed:
@@ -170,10 +171,9 @@ class TopicSource:
         notices += self._registry_advice()
         if count := self._lost_times.count:
             records = "1 record has" if count == 1 else f"{count:,} records have"
-            notices.append(
-                f"topic {self._topic}: {records} {_LOST_TIME} (shown as NULL; _value has it); the first is in "
-                "partition {} at offset {}, in column {}".format(*self._lost_times.first)
-            )
+            first = "partition {} at offset {}, in column {}".format(*self._lost_times.first)
+            lost = f"{records} {_LOST_TIME} (shown as NULL; _value has it)"
+            notices.append(GapNotice(f"topic {self._topic}: {lost}; the first is in {first}"))
         if self._keyless.count:
             keyless = "1 record" if self._keyless.count == 1 else f"{self._keyless.count:,} records"
             notices.append(f"topic {self._topic}: the SQL function latest() left out {keyless} without a key")

@@ -7,7 +7,7 @@ from copy import deepcopy
 from typing import NamedTuple
 
 from logctl.admin.changes.consequence import Consequence, warning
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import Plan, ReadyPlan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, join_names, with_noun
@@ -24,7 +24,6 @@ from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.new_queries import QueryStart
 from logctl.services.sql.admin.definitions.plans import (
-    PlannedStatement,
     edit_plan,
     pause_plan,
     sequence_of,
@@ -69,13 +68,13 @@ class DropRelation(NamedTuple):
     def check(self) -> None:
         """The parser has checked the statement."""
 
-    def resolve(self, session: Session) -> PlannedStatement:
+    def resolve(self, session: Session) -> ReadyPlan:
         name, kind = self.statement.name, self.statement.kind
         title = f"drop {kind.lower()} {name}"
         definitions = read_definitions(session.cluster, session.deadline)
         is_known = name in definitions.relations or RELATION_PREFIX + name in definitions.unreadable
         if self.statement.if_exists and not is_known:
-            return PlannedStatement(Plan(title, notes=(f"{kind.lower()} {name} does not exist",)))
+            return ReadyPlan(Plan(title, notes=(f"{kind.lower()} {name} does not exist",)))
         relation = find_relation(definitions, name)
         if relation.kind != kind:
             raise OperationFailed(f"{name} is a {relation.kind.lower()}", f"write DROP {relation.kind}")
@@ -86,7 +85,7 @@ class DropRelation(NamedTuple):
         if self.statement.deletes_topic:
             plans.append(_topic_deletion(session, relation, definitions))
         plans.append(revoke_plan(session.cluster, edit.terminated_queries, definitions, session.deadline))
-        return PlannedStatement(sequence_of(title, plans))
+        return ReadyPlan(sequence_of(title, plans))
 
 
 def _topic_deletion(session: Session, relation: SqlRelation, definitions: SqlDefinitions) -> Plan:
@@ -133,7 +132,7 @@ class PauseQueries(NamedTuple):
     def check(self) -> None:
         self.selection.check()
 
-    def resolve(self, session: Session) -> PlannedStatement:
+    def resolve(self, session: Session) -> ReadyPlan:
         queries = self.selection.chosen(read_definitions(session.cluster, session.deadline))
         if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
             raise UsageError(
@@ -143,7 +142,7 @@ class PauseQueries(NamedTuple):
         due = [query for query in queries if query.is_paused != self.is_paused]
         state = "already paused" if self.is_paused else "not paused"
         notes = [f"query {query.id} is {state}" for query in queries if query not in due]
-        return PlannedStatement(
+        return ReadyPlan(
             sequence_of(
                 _title("pause" if self.is_paused else "resume", [query.id for query in queries]),
                 [pause_plan(query, self.is_paused) for query in due],
@@ -163,7 +162,7 @@ class TerminateQueries(NamedTuple):
     def check(self) -> None:
         self.selection.check()
 
-    def resolve(self, session: Session) -> PlannedStatement:
+    def resolve(self, session: Session) -> ReadyPlan:
         definitions = read_definitions(session.cluster, session.deadline)
         unreadable = definitions.unreadable_queries
         ids = [*sorted(definitions.queries), *unreadable] if self.selection.is_all else []
@@ -185,7 +184,7 @@ class TerminateQueries(NamedTuple):
         ]
         plans = [*stops, edit_plan(DefinitionEdit(terminated_queries=tuple(ids)), definitions)]
         plans.append(revoke_plan(session.cluster, ids, definitions, session.deadline))
-        return PlannedStatement(sequence_of(_title("terminate", ids), plans, notes, warnings))
+        return ReadyPlan(sequence_of(_title("terminate", ids), plans, notes, warnings))
 
 
 class RestartQuery(NamedTuple):
@@ -198,7 +197,7 @@ class RestartQuery(NamedTuple):
     def check(self) -> None:
         """The catalogue has checked the arguments."""
 
-    def resolve(self, session: Session) -> PlannedStatement:
+    def resolve(self, session: Session) -> ReadyPlan:
         new_queries.refuse_copy_under_masks(session, SqlOptions())
         definitions = read_definitions(session.cluster, session.deadline)
         old, *others = find_queries(definitions, self.word)
@@ -248,7 +247,7 @@ class RestartQuery(NamedTuple):
             notes.append(f"query {new.id} takes the state of query {old.id} over, and continues with the next record")
         plans += [submit_plan(new)] if new.engine == "flink" else []
         warnings += new_queries.service_warnings(session, [new])
-        return PlannedStatement(sequence_of(f"restart query {old.id}", plans, notes, warnings))
+        return ReadyPlan(sequence_of(f"restart query {old.id}", plans, notes, warnings))
 
     def _refuse_running(self, session: Session, query: QueryDefinition) -> None:
         """A step that the old query commits after this plan would repeat or overwrite results of the new query."""

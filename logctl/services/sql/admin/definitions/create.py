@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any, Final, NamedTuple, cast
 
 from logctl.admin.changes.consequence import Consequence, warning
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import Plan, ReadyPlan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, with_noun
@@ -24,7 +24,6 @@ from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.draft_topics import DraftTopics, shape_difference
 from logctl.services.sql.admin.definitions.merged_inputs import merge_warnings
 from logctl.services.sql.admin.definitions.plans import (
-    PlannedStatement,
     observe_jobs,
     sequence_of,
     submit_plan,
@@ -99,7 +98,7 @@ class CreateDefinitions(NamedTuple):
                     f"leave out --strict; {Command('sql query describe')} shows the number of unreadable records",
                 )
 
-    def resolve(self, session: Session) -> PlannedStatement:
+    def resolve(self, session: Session) -> ReadyPlan:
         draft = _DefinitionDraft(session)
         for statement in self.statements:
             try:
@@ -109,7 +108,7 @@ class CreateDefinitions(NamedTuple):
                     raise
                 kind = UsageError if isinstance(error, UsageError) else OperationFailed
                 raise kind(f"{statement.place}: {error.message}", error.hint) from None
-        return PlannedStatement(draft.plan(self._title()))
+        return ReadyPlan(draft.plan(self._title()))
 
     def _title(self) -> str:
         if len(self.statements) != 1:

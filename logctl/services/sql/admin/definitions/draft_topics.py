@@ -12,7 +12,6 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.description import Support, description_of
 from logctl.client.names import MisspelledTopic, check_name
-from logctl.common.advice import Command
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.rules import (
@@ -60,15 +59,6 @@ class DraftTopics:
         partitions, replicas = self.shape(source) or (None, None)
         settings = result_settings(plan.sink, properties.retention_ms, self.settings_of(source))
         settings |= self._lacking_settings(query, plan, settings)
-        brokers = len(self._session.cluster.brokers)
-        if properties.replicas is None and replicas is not None and replicas > brokers:
-            message = (
-                f"topic {name} gets only {counted(brokers, 'replica')} instead of the {replicas} of its source topic "
-                f"{source}, because too few brokers are running. When the brokers are back, run "
-                f"{Command(t'reassign execute --replication-factor {name}={replicas}')}"
-            )
-            self._warn(warning("sql-fewer-replicas", message))
-            replicas = brokers
         self.new[name] = CreateTopic(
             name, properties.partitions or partitions, properties.replicas or replicas, settings
         )

@@ -7,12 +7,12 @@ after it. A step is also `about` the resources that it depends on, so the execut
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, TypedDict
 
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -33,21 +33,6 @@ class QueryArguments(TypedDict):
 
 class StopJobArguments(TypedDict):
     query: dict[str, Any]  # the whole definition, which a later step may remove
-
-
-class PlannedStatement(NamedTuple):
-    """The operation of a plan that was made while its statement was resolved."""
-
-    planned: Plan
-
-    def check(self) -> None:
-        """The statement has been checked."""
-
-    def wants(self) -> SnapshotRequest:
-        return self.planned.wants
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        return self.planned
 
 
 def relation_resource(relation: SqlRelation) -> Resource:

@@ -14,7 +14,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.common.advice import Command
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
-from logctl.services.sql.admin.answer import OutdatedRelation, SqlOptions
+from logctl.services.sql.admin.answer import GapNotice, OutdatedRelation, SqlOptions
 from logctl.services.sql.admin.queries.drops import dropped_count, drops_text, with_committed_counts
 from logctl.services.sql.admin.queries.positions import QueryPosition, checkpoint_text, query_positions
 from logctl.services.sql.admin.queries.reads import QueryCondition, query_conditions
@@ -68,13 +68,15 @@ class WriterChecks:
                 notice = f"{relation.kind.lower()} {relation.name} {effect}: {role} {query.id} {problem.words}"
                 if self._options.strict and not problem.is_complete:
                     outdated[notice] = advice
-                notices.append(f"{notice}; {advice}")
+                notices.append((str if problem.is_complete else GapNotice)(f"{notice}; {advice}"))
             if drops := drops_text(self._statuses[query.id]):
                 notice = f"{relation.kind.lower()} {relation.name} may be incomplete: {role} {query.id} {drops}"
                 count = dropped_count(self._statuses[query.id])
-                if self._options.strict and not self._options.is_playbook_check and count > self._options.max_dropped:
-                    raise OperationFailed(notice, f"{advice}; --max-dropped {count} accepts that")
-                notices.append(f"{notice}; {advice}")
+                is_gap = count > self._options.max_dropped and not self._options.is_playbook_check
+                advice += f"; --max-dropped {count} accepts that" if is_gap else ""
+                if self._options.strict and is_gap:
+                    raise OperationFailed(notice, advice)
+                notices.append((GapNotice if is_gap else str)(f"{notice}; {advice}"))
         if outdated:
             raise OutdatedRelation("; ".join(outdated), next(iter(outdated.values())))
         return notices

@@ -18,28 +18,29 @@ def rescaled(registry, tmp_path):
     return order_file(tmp_path, net=amount(4))
 
 
-def test_check_warns_and_fails_only_when_strict(registry, rescaled):
+def test_a_check_fails_for_a_change_of_stored_values(registry, rescaled):
     arguments = "schema", "check", rescaled, "--subject", "orders"
-    assert "net: the decimal's scale is 2" in logctl(*arguments).err
+    assert "net: the decimal's scale is 2" in logctl(*arguments, "--no-strict").err
     registry.call("PUT", "/config/orders", {"compatibility": "NONE"})
-    result = logctl(*arguments, "--strict", "-o", "json", code=1).json
+    result = logctl(*arguments, "-o", "json", code=1).json
     assert result["compatible"]
     assert [(one["name"], one["version"], one["kind"]) for one in result["hazards"]] == [
         ("net", 1, "DECIMAL_SCALE_CHANGED")
     ]
 
 
-def test_register_warns_and_refuses_only_when_strict(registry, rescaled):
+def test_a_change_of_stored_values_is_registered_only_on_request(registry, rescaled):
     assert "net" in logctl("schema", "register", "orders", rescaled, "--strict", code=1).err
+    logctl("schema", "register", "orders", rescaled, code=5)
     assert registry.get("/subjects/orders/versions") == [1]
-    assert "net: the decimal's scale" in logctl("schema", "register", "orders", rescaled).err
+    assert "net: the decimal's scale" in logctl("schema", "register", "orders", rescaled, "--no-strict").err
     assert registry.get("/subjects/orders/versions") == [1, 2]
     logctl("schema", "register", "orders", rescaled, "--strict")
     logctl("schema", "check", rescaled, "--subject", "orders", "--strict")
 
 
 def test_a_rollback_and_a_soft_deleted_version_are_compared(registry, rescaled, tmp_path):
-    logctl("schema", "register", "orders", rescaled)
+    logctl("schema", "register", "orders", rescaled, "--no-strict")
     check = "schema", "check", order_file(tmp_path, net=amount(2)), "--subject", "orders", "--strict", "-o", "json"
     assert [one["version"] for one in logctl(*check, code=1).json["hazards"]] == [2]
     registry.call("DELETE", "/subjects/orders")
