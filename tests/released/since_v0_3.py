@@ -152,7 +152,7 @@ def test_a_plan_file_changes_the_registry(source, verb, path, body):
 
 
 def rows(cluster, query):
-    return cluster("sql", query, "-o", "csv").split()[1:]
+    return cluster("sql", query, "--no-strict", "-o", "csv").split()[1:]
 
 
 def described(cluster, query):

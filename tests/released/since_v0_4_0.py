@@ -181,6 +181,9 @@ def test_services_require_their_stored_logins_and_a_query_keeps_its_rights(relea
         assert (added["principal"], added["operation"]) == ("User:logctl-sql", "read")
         if added not in cluster.released()["acl"]["document"]["acls"]:  # releases before 0.8.0
             acls.remove(added)
+        users = cluster.before["user"]["users"]  # the registry has got a user of its own
+        users.remove(next(user for user in users if user["name"] == "logctl-registry"))
+        acls[:] = (acl for acl in acls if acl["principal"] != "User:logctl-registry")
         assert not cluster.changed_answers()
         logins = stored(cluster, "logins.json")
         for kind, place in WITH_LOGIN:

@@ -73,7 +73,7 @@ def test_generated_paths_follow_a_secured_folder(up, tmp_path, transfer):
     assert up("old", "--secure").code == 0
     down(old)
     transfer(old, new)
-    assert up("new").code == 0
+    assert up("new", *["--as-copy"] * old.exists()).code == 0
     for name in ("options.json", "tls/admin.properties"):
         assert f"{old}/" not in (new / name).read_text()
     assert run("topic", "list", "-C", "new", env=home_of(tmp_path)).code == 0

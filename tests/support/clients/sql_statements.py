@@ -47,7 +47,8 @@ class SqlOperator:
         return self.run("sql", text, *flags, code=code, **variables)
 
     def rows(self, statement: str) -> list[list[str]]:
-        return list(csv.reader(self.sql(statement, "-o", "csv", "--no-headers").out.splitlines()))
+        """Return the rows that there are now, also while a query is still catching up."""
+        return list(csv.reader(self.sql(statement, "--no-strict", "-o", "csv", "--no-headers").out.splitlines()))
 
     def health(self, code: int = 0) -> dict[str, Any]:
         [item] = self.run("cluster", "health", "-o", "json", code=code).json[HEALTH.noun]

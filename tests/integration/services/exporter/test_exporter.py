@@ -53,8 +53,8 @@ def test_a_scrape_s_timeout_shortens_the_reading_of_a_broker_that_hangs(folder: 
 
 
 def test_up_starts_the_exporter_with_the_login_of_a_secured_node(folder: Path) -> None:
-    started = logctl("up", "--detach", "--port", 0, "--secure", "--with", "metrics", "--metrics-port", 0, *PATIENT)
-    assert "the metrics service needs no login" in started.err
+    options = "--secure", "--no-service-logins", "--with", "metrics", "--metrics-port", 0
+    started = logctl("up", "--detach", "--port", 0, *options, *PATIENT)
     wait_until(lambda: scrape(service_named("metrics").url).value("kafka_brokers") == 1, "a broker", PATIENCE_S)
     node = scrape(re.search(r"http://[\d.:]+/metrics", started.err + started.out)[0])
     [expiry] = node.select("logctl_listener_certificate_expiry_timestamp_seconds")

@@ -183,7 +183,7 @@ def test_a_planned_failover_waits_stops_the_mirror_and_moves_the_group(case: Cas
         case.commit(case.source, 12)
         assert f"group {case.name}: 1 partition" in case.logctl("failover", "--dry-run").out
         assert not case.is_failed_over
-        done = case.logctl("failover", *QUIET, "--confirm", case.name)
+        done = case.logctl("failover", *QUIET, "--leave-open", "--confirm", case.name)
         mirror.wait()
     assert f"moved the offsets of group {case.name} to the target cluster in 1 partition" in done.err
     case.pair.assert_equal(case.name)
@@ -247,13 +247,14 @@ def test_a_record_that_arrives_while_the_mirror_is_fenced_keeps_the_mirror_activ
 ) -> None:
     case.commit(case.source, 5)
     case.copy()
-    fence_slots = actions.fence_slots
+    seal_topics = actions.seal_topics
     with monkeypatch.context() as patched:
-        patched.setattr(actions, "fence_slots", lambda *given: (fence_slots(*given), case.source.fill(case.name, 1)))
+        patched.setattr(actions, "seal_topics", lambda *given: (case.source.fill(case.name, 1), seal_topics(*given)))
         refused = case.logctl("failover", *QUIET, "-y", code=1)
     assert f"{case.name}:0 still receives records" in refused.err
     assert "the mirror is active again" in refused.err
     assert case.target.admin.value("topic", case.name, "message.timestamp.type") == "CreateTime"
+    case.source.fill(case.name, 1)  # the source is open again
     case.copy()
     case.logctl("failover", *QUIET, "-y")
     case.pair.assert_equal(case.name)

@@ -92,7 +92,7 @@ def test_the_preview_names_denied_writes_narrowed_patterns_and_rights_revoked_si
     assert f"prefix {name}" not in pair.target.logctl("acl", "list", "-o", "name").out
     acl(pair.target, "revoke", name, "read")
     copy(pair.back, name, "--acls")
-    back = failover(pair.back, name, "--dry-run", "-o", "json").json["warnings"]
+    back = failover(pair.back, name, "--dry-run", "--allow", "copy-more-open", "-o", "json").json["warnings"]
     assert [one for one in back if f"allow User:ann read on topic {name}" in one and "acl revoke" in one]
 
 

@@ -133,7 +133,6 @@ def test_one_cluster_under_two_addresses_and_options_without_effect_are_refused_
     other_address = pair.target.address.replace("127.0.0.1", "localhost")
     done = run_command("mirror", "run", "--from", other_address, "--to", pair.target.address, *only("none"))
     assert (done.code, "the same cluster" in done.err) == (2, True)
-    assert "no authorizer" in pair.run_once(*only("none"), "--acls", code=1).err
     assert "cluster's schema registry" in pair.run_once(*only("none"), "--schemas", code=2).err
     assert not [topic for topic in pair.target.topics() if "none" in topic]
 

@@ -164,7 +164,7 @@ def test_a_new_partition_a_group_offset_and_writes_after_the_failover_are_missed
     old.logctl("topic", "alter", "late", "--partitions", "2", "--yes")
     assert "does not exist on the target" in verify(new, "late", "--partitions", code=6)[1]["problem"]
     copy_once(pair, "late")
-    new.logctl("mirror", "failover", "late", "--quiet-period", "10ms", "--yes")
+    new.logctl("mirror", "failover", "late", "--quiet-period", "10ms", "--leave-open", "--yes")
     commit(new, "late-reader", "late", 1)
     assert figures(*verify(new, "late", "--strict")) == ("equal", 10)
     commit(old, "late-reader", "late", 6)

@@ -78,11 +78,12 @@ class TestAdhocQueries:
         assert done.err.startswith("error: stdin, statement at line 3: ")
         assert "\\x0a" not in done.err
 
-    def test_unreadable_records_are_counted_and_fail_with_strict(self, sql):
-        done = sql("SELECT sum(n) AS n FROM mixed", "-o", "json")
-        assert done.json["rows"] == [{"n": 3}]
-        assert "offset 2" in done.err
-        assert done.json["notices"] == done.err.splitlines()
+    def test_unreadable_records_are_counted_and_make_the_result_incomplete(self, sql):
+        done = sql("SELECT sum(n) AS n FROM mixed", "-o", "json", code=4)
+        assert (done.json["rows"], done.json["complete"]) == ([{"n": 3}], False)
+        accepted = sql("SELECT sum(n) AS n FROM mixed", "--no-strict", "-o", "json")
+        assert "offset 2" in accepted.err
+        assert (accepted.json["notices"], accepted.json["complete"]) == (accepted.err.splitlines(), False)
         assert sql("SELECT sum(n) FROM mixed", "--strict", code=1).out == ""
 
     def test_masks_of_the_flag_and_the_properties_add_up(self, sql):

@@ -177,7 +177,7 @@ def test_expressions_have_the_meaning_of_ksql_if_the_query_reads_a_stream_or_tab
 
 def test_a_failed_calculation_is_null_with_a_notice_unless_the_query_is_strict(operator, counts):
     text = "SELECT CAST(k AS INT) AS i, n AS n FROM counts WHERE k = 'k3'"
-    answer = operator.sql(text, "-o", "json").json
+    answer = operator.sql(text, "-o", "json", code=4).json
     assert (answer["rows"], "failed calculation" in answer["notices"][0]) == ([{"i": None, "n": 1}], True)
     assert "--strict" in operator.sql(text, "--strict", code=1).err
 

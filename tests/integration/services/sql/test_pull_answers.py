@@ -62,7 +62,7 @@ def test_an_answer_names_each_writer_that_holds_results_back(node, operator, mon
     upstream, writer = operator.query("KEPT").id, operator.query("SUMS").id
     operator.produce("sales", order("a", 1), order("b", 2))
     operator.report("SUMS", "running")
-    [notice] = operator.sql("SELECT * FROM sums", "-o", "json").json["notices"]
+    [notice] = operator.sql("SELECT * FROM sums", "-o", "json", code=4).json["notices"]
     assert all(part in notice for part in ("table SUMS", f"upstream query {upstream}", "unassigned", "2 records"))
     assert answer_to(operator, "SELECT * FROM sales")[1] == []
 
@@ -150,7 +150,8 @@ def test_an_answer_names_what_its_chain_has_dropped(node, operator):
     assert "2 late records" in operator.sql("SELECT * FROM shops", "--strict", code=1).err
     assert "--max-dropped 9" in operator.sql("SELECT * FROM shops", "--strict", "--max-dropped", "8", code=1).err
     assert "2 late records" in operator.sql("SELECT * FROM shops", "--strict", "--max-dropped", "9").err
-    operator.sql("SELECT * FROM shops", "--max-dropped", "9", code=2)
+    operator.sql("SELECT * FROM shops", code=4)
+    operator.sql("SELECT * FROM shops", "--max-dropped", "9")
     assert operator.listed("shops")[0]["ungrouped"] == 9
     assert "2 late records" in playbook_warnings(operator, "SELECT * FROM shops")
 

@@ -192,5 +192,5 @@ def test_a_writer_whose_state_and_lag_are_hidden_is_called_unknown(operator) -> 
     operator.report("TOTALS", "running")
     grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "_logctl_sql_status")
     grant(operator, SERVICE_PRINCIPAL, "read", "--group", operator.query("TOTALS").group_id)
-    assert "unknown lag" in operator.sql("SELECT * FROM totals").err
+    assert "unknown lag" in operator.sql("SELECT * FROM totals", code=4).err
     assert "unknown state" in operator.sql("SELECT * FROM totals", "--strict", code=1).err

@@ -110,7 +110,9 @@ def test_a_query_whose_schema_is_refused_says_why(operator, sql, client, registr
         assert "incompatible" in described
         assert "check the brokers" not in described
         follow(operator, described, registry_url)
-        wait_until(lambda: sql("SELECT total FROM owed", "-o", "csv").out.split()[1:] == ["5"], "the result")
+        wait_until(
+            lambda: sql("SELECT total FROM owed", "--no-strict", "-o", "csv").out.split()[1:] == ["5"], "the row"
+        )
 
 
 def test_a_declaration_loses_the_fields_that_no_query_reads(operator, sql, client) -> None:

@@ -302,7 +302,9 @@ def test_a_key_of_a_table_stays_in_its_partition_when_the_topic_grows(topics: Sq
         wait_until(lambda: len(topics.records(table)) == 3 * len(keys), "all results", PATIENCE_S)
         partitions = topics.logctl("sql", f"SELECT DISTINCT _partition AS p FROM topic({table})", "-o", "json").json
         assert sorted(row["p"] for row in partitions["rows"]) == [0, 1]
-        assert topics.logctl("sql", f"SELECT DISTINCT n FROM {table}", "-o", "json").json["rows"] == [{"N": 3}]
+        assert topics.logctl("sql", f"SELECT DISTINCT n FROM {table}", "--no-strict", "-o", "json").json["rows"] == [
+            {"N": 3}
+        ]
 
 
 @pytest.mark.parametrize("has_own_topic", [True, False])

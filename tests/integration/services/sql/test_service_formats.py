@@ -62,5 +62,7 @@ def test_masks_hold_for_header_columns_and_for_protobuf_without_a_registry(opera
     pull = "SELECT card, pin FROM cards WHERE k = 'k'"
     assert operator.rows(pull) == [["4111", "1234"]]
     for text in (pull, f"SET 'auto.offset.reset' = 'earliest'; {pull} EMIT CHANGES LIMIT 1"):
-        masked = operator.sql(text, "-o", "csv", "--no-headers", "-X", "logctl.mask=value:$.card header:pin")
+        masked = operator.sql(
+            text, "--no-strict", "-o", "csv", "--no-headers", "-X", "logctl.mask=value:$.card header:pin"
+        )
         assert masked.out.split() == [",***"]

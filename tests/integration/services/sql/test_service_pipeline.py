@@ -84,7 +84,7 @@ def test_an_answer_without_a_notice_has_the_results_of_the_whole_pipeline(tmp_pa
         answers = {}
 
         def is_answered(query: str) -> bool:
-            answers[query] = json.loads(operator.sql(query, *flags).out, parse_float=Decimal)
+            answers[query] = json.loads(operator.sql(query, "--no-strict", *flags).out, parse_float=Decimal)
             return not answers[query]["notices"]
 
         for query, rows in ANSWERS.items():

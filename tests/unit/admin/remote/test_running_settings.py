@@ -132,6 +132,12 @@ def test_new_addresses_of_the_quorum_and_a_default_await_no_restart():
     assert list(awaiting_restart({BOOTSTRAP_SERVERS: "k2:9093"}, broker)) == []
 
 
+@pytest.mark.parametrize(("file", "pending"), [({URL_SETTING: "file:///tier"}, []), ({}, [SWITCH_SETTING])])
+def test_the_switch_that_a_store_implies_awaits_no_restart(file, pending):
+    switch = running(SWITCH_SETTING, ("true", FILE))[SWITCH_SETTING]._replace(type="boolean")
+    assert list(dict(awaiting_restart(file, {SWITCH_SETTING: switch}))) == pending
+
+
 def test_a_removed_factor_awaits_a_restart_unless_the_translation_derives_it():
     name = "transaction.state.log.replication.factor"
     broker = running(name, ("2", FILE))

@@ -156,7 +156,7 @@ def test_a_group_that_becomes_a_message_is_still_compared(registry, subject, tmp
         assert post(registry, f"{subject}/versions", GROUP_OF_JAVA.replace(old, new)) is None
     (path := tmp_path / "outer.proto").write_text(GROUP_OF_JAVA)
     check = "schema", "check", path, "--subject", subject, "--registry", registry.url
-    assert "Outer.g" in logctl(*check).err
+    assert "Outer.g" in logctl(*check, code=1).err
     logctl(*check, "--level", "BACKWARD", code=1)
 
 

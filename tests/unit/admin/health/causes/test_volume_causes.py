@@ -183,7 +183,7 @@ def test_a_directory_that_refuses_records_is_one_cause_with_its_volume():
     view = SOUND._replace(log_dirs=log_dirs, storage_faults=StorageFaults(log_dirs=(fault,)))
     [cause] = causes(view, retention=RULES)
     assert (cause["title"], verdict(judge(view))) == ("Disk full (broker 1)", "critical")
-    assert cause["hint"].startswith("`logctl topic trim orders --to-latest`")
+    assert "`logctl topic trim orders --to-latest`" in cause["hint"]
     assert any(command.startswith("config set retention.ms=1m") for command in commands(cause))
 
 

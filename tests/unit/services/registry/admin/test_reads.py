@@ -109,7 +109,7 @@ def test_check_names_the_field_that_breaks_readers(orders, tmp_path):
 
 
 def test_check_uses_the_subject_level_unless_a_level_is_given(orders, tmp_path):
-    arguments = "schema", "check", order_file(tmp_path, id="double"), "--subject", "orders"
+    arguments = "schema", "check", order_file(tmp_path, id="double"), "--subject", "orders", "--no-strict"
     assert "is compatible with subject orders at the level BACKWARD" in logctl(*arguments).out
     problems = logctl(*arguments, "--level", "FORWARD_TRANSITIVE", "-o", "json", code=1).json["incompatibilities"]
     assert {problem["version"] for problem in problems} == {1, 2, 3}
