@@ -91,7 +91,7 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
         OptionGroup("Schemas", "exclude-subject source-registry target-registry", True),
         OptionGroup("Intervals", "session-timeout topic-interval group-interval status-interval", True),
         _SERVICE._replace(is_rare=True),
-        _METRICS,
+        OptionGroup("Metrics", "metrics-port metrics-host metrics-password-file insecure", True),
     ),
     "backup restore": (
         OptionGroup("What is restored", "topic exclude until point end-offset"),

@@ -18,6 +18,7 @@ from logctl.admin.moves.held import held_by
 from logctl.admin.partitions.partitions import place_text
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.survey import MachineSurvey
+from logctl.common.advice import Command
 
 _NAMED_PARTITIONS: Final = 50
 _MOUNT: Final = "if the data disk is only unmounted, mount it instead of formatting"
@@ -59,7 +60,8 @@ def with_loss(
     if cluster is None:
         loss = f"{lacks}. The cluster did not answer, so the node's replicas are unknown: "
         loss += "if the node is formatted, any partition without another in-sync replica loses its records"
-        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=warning("unchecked", loss, _MOUNT, node=host.node_id))
+        advice = f"{_MOUNT}; if an installation has failed, finish it with {Command('audit resume last')}"
+        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=warning("unchecked", loss, advice, node=host.node_id))
     held = held_by(int(host.node_id or 0), cluster)
     only = [item for item in held if not {*item.partition.isr, *(item.partition.elr or ())}.difference(emptied)]
     if only:

@@ -14,6 +14,7 @@ from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, Settings
 from logctl.admin.remote.units import uncounted
 from logctl.client.admin.configs import Config, broker_settings
 from logctl.common.errors import LogctlError
+from logctl.tier.names import SWITCH_SETTING, URL_SETTING
 
 _ANSWER_S: Final = 5.0
 
@@ -48,6 +49,8 @@ def awaiting_restart(
 
         at_start = {name: text for name, config in running.items() if (text := file_value(config)) is not None}
         file = expected_at_start(file, at_start)
+    elif file.get(URL_SETTING):
+        file = {SWITCH_SETTING: "true", **file}  # as a node derives it
     for name in dict.fromkeys((*file, *SHARED_NAMES)):
         config, value = running.get(name), file.get(name)
         if config is None or name == BOOTSTRAP_SERVERS or not is_comparable(config, value):

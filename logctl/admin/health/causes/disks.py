@@ -79,9 +79,9 @@ def _disk_full(evidence: Evidence, volumes: list[FillingVolume], unexplained: Un
         hint = _hint(evidence, volume)
     else:
         hint = (
-            f"{Command(t'topic trim {volume.topic} --to-latest')}, a shorter retention.ms, or "
-            f"{Command('topic delete')} deletes records and frees their space within seconds; to keep the records, "
-            "enlarge the volume, or move other programs' data off it"
+            "to keep the records, enlarge the volume, or move other programs' data off it; a shorter retention.ms "
+            f"deletes the oldest records within seconds, and {Command(t'topic trim {volume.topic} --to-latest')} "
+            "deletes all of them"
         )
     return cause(
         "disk-filling",
