@@ -14,6 +14,7 @@ from confluent_kafka.admin import (
     AclPermissionType,
     AdminClient,
     ConfigResource,
+    NewTopic,
     ResourcePatternType,
     ResourceType,
 )
@@ -280,6 +281,8 @@ def test_partitions_move_beside_a_cordon_and_not_onto_it(logctl, refusal, admin,
             settles(lambda: setting(admin, "broker", "3", "cordoned.log.dirs"), "*")
     finally:
         logctl("config", "unset", "--broker", "3", "cordoned.log.dirs", "-y")
+        probe = NewTopic(f"{name}-probe", 1, 3)  # the controller hears of the change with the broker's next heartbeat
+        wait_until(lambda: not admin.create_topics([probe], validate_only=True)[probe.topic].exception(), "no cordon")
 
 
 # -- groups ------------------------------------------------------------------------------------------------------------
