@@ -26,7 +26,7 @@ from logctl.common.times import parse_time_ms
 from logctl.services.backup.admin.gaps import has_used_registry
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
-from logctl.services.backup.admin.restore_advice import replace_command, restore_command
+from logctl.services.backup.admin.restore_advice import replace_command, restore_command, with_joint_replica_advice
 from logctl.services.backup.admin.restore_room import room_warnings
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_target import existing_topic
@@ -101,7 +101,7 @@ class RestoreRequest(NamedTuple):
         schemas = self._schemas(session, store, points, sources, accepted)
         # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
         needed = tuple(change.resource for change in schemas.changes[:1])
-        plans = [_with_needs(plan, needed, points) for plan in plans]
+        plans = with_joint_replica_advice([_with_needs(plan, needed, points) for plan in plans])
         # A repeated restore only compares a finished topic, so little time must lie between it and its precaution.
         guarded = {resource for plan in precautions for step in plan.steps for resource in step.about}
         plans.sort(key=lambda plan: any(change.resource in guarded for change in plan.changes))

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
 
 from logctl.admin.changes.config_values import as_integer
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.drift import EXISTENCE
+from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Topic
 from logctl.admin.configs.closing_marker import unmarked
@@ -23,6 +25,8 @@ from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.model.points import SavedTopic
 from logctl.services.backup.model.selection import TopicSource
 from logctl.tier.location import url_of
+
+_FEWER_REPLICAS: Final = "restore-keeps-replicas"
 
 
 def replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> Command:
@@ -73,12 +77,25 @@ def replacement_sentence(topic: Topic, held: Sequence[Range], partition_count: i
 def fewer_replicas(topic: Topic, saved: SavedTopic) -> Consequence:
     """Return the harm of a restore into an existing topic with fewer replicas than the saved topic had."""
     name, factor = topic.name, saved["replication_factor"]
-    return warning(
-        "restore-keeps-replicas",
-        f"topic {name} exists with replication factor {topic.replication_factor}, but was saved with {factor}",
-        f"first run {Command(t'topic alter {name} --replication-factor {factor}')}",
-        topic=name,
-    )
+    message = f"topic {name} exists with replication factor {topic.replication_factor}, but was saved with {factor}"
+    return warning(_FEWER_REPLICAS, message, _replica_advice({name: factor}), topic=name, replication_factor=factor)
+
+
+def with_joint_replica_advice(plans: Sequence[Plan]) -> list[Plan]:
+    """Return the plans in which that harm has the commands for all topics, because a refusal shows one advice."""
+    harms = (entry for plan in plans for entry in plan.consequences if entry.kind == _FEWER_REPLICAS)
+    advice = _replica_advice({harm.fields["topic"]: harm.fields["replication_factor"] for harm in harms})
+
+    def advised(entry: Consequence) -> Consequence:
+        return entry._replace(advice=advice) if entry.kind == _FEWER_REPLICAS else entry
+
+    return [plan._replace(consequences=tuple(map(advised, plan.consequences))) for plan in plans]
+
+
+def _replica_advice(factors: Mapping[str, int]) -> str:
+    topics = {factor: [name for name in factors if factors[name] == factor] for factor in sorted(set(factors.values()))}
+    commands = (Command(t"topic alter {names} --replication-factor {factor}") for factor, names in topics.items())
+    return f"first run {' and '.join(map(str, commands))}"
 
 
 def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str | None]) -> Iterator[Consequence]:
