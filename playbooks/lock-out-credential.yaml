@@ -4,7 +4,7 @@ description: |
 
   The user's own service stops too; give the service a new user name with onboard-service.
 
-  Brokers do not close open connections, but deny ACLs refuse their next read, write or change. Keep these ACLs: an open
+  Apache Kafka keeps open connections, but deny ACLs refuse their next read, write or change. Keep these ACLs: an open
   connection can still create a delegation token, and a certificate or a login other than SCRAM stays valid.
 
   Tokens are expired only if you are their owner or renewer. The user's other tokens still log in, without any access.

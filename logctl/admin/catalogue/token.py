@@ -115,7 +115,7 @@ def expire(
     ] = None,
     if_exists: Annotated[bool, Argument("Do not fail if the delegation token does not exist.")] = False,
 ) -> Operation:
-    """Expire a delegation token. Connections that already logged in with the token stay open.
+    """Expire a delegation token. Only logctl's nodes close the connections that have logged in with it.
 
     Replaces kafka-delegation-tokens --expire.
     """

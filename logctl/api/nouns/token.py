@@ -79,7 +79,7 @@ class TokenCommands(Commands):
         after: Duration | None = None,
         if_exists: bool = False,
     ) -> Plan:
-        """Expire a delegation token. Connections that already logged in with the token stay open.
+        """Expire a delegation token. Only logctl's nodes close the connections that have logged in with it.
 
         Returns the plan of `logctl token expire`; its `apply()` makes the change.
 
