@@ -120,7 +120,7 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
         old.register("orders-value", avro_record("a"))
         old.register("pii-value", avro_record("b"))
         options = ("--from", "old", "--exclude", "pii", "--exclude-group", "test-*")
-        plain = reasons(mirror("run", *options, "--dry-run", "-o", "json").json["account"])
+        plain = reasons(mirror("run", *options, "--no-acls", "--dry-run", "-o", "json").json["account"])
         assert plain["subject:orders-value"] == plain["acl:allow User:ann write on topic orders"] == "not_requested"
         options += ("--acls", "--schemas", "--exclude-subject", "pii-*")
         planned = mirror("run", *options, "--dry-run", "-o", "json").json["account"]
@@ -201,7 +201,8 @@ def test_what_a_user_may_not_list_is_unknown(tmp_path: Path) -> None:
         pair.source.logctl(*grant, "--principal", "User:ANONYMOUS", "--topic", "orders")
         pair.source.logctl(*grant, "--principal", "User:admin", "--topic", "*")
         run_command(*grant, "--principal", "User:admin", "--cluster", "-b", pair.source.address)
-        assert "ACLs: unknown" in pair.run_once().out
+        pair.run_once(code=8)
+        assert "ACLs: unknown" in pair.run_once("--no-acls").out
         [account] = pair.target.logctl("mirror", "status", "-o", "json").json["accounts"]
         assert all(counts["unlisted"] for counts in account["counts"])
         warnings = pair.target.logctl("mirror", "failover", *QUIET).err
@@ -232,12 +233,12 @@ def test_topics_that_acls_hide_are_named_and_need_a_decision(tmp_path: Path) -> 
         source.logctl(*grant, "--deny-principal", "User:ANONYMOUS", "--deny-host", "127.0.0.2", "--topic", "orders")
         source.logctl(*grant, "--deny-principal", "User:ANONYMOUS", "--topic", "hidden", "--topic", "test-1")
         source.logctl(*grant, "--deny-principal", "User:*", "--topic", "pii.", "--pattern", "prefixed")
-        assert "deny User:ANONYMOUS all on topic hidden" in pair.run_once("--exclude", "test-*").out
+        assert "deny User:ANONYMOUS all on topic hidden" in pair.run_once("--no-acls", "--exclude", "test-*").out
         hidden = dict.fromkeys(("topic:hidden", "topic:pii.*", "topic:theirs"), "hidden")
         assert undecided(pair) == undecided(pair, "--source-lost") == hidden
         assert "3 topics left behind" in target.logctl("mirror", "status").err
         target.logctl("mirror", "verify", code=6)
-        pair.run_once(*(f"--exclude={pattern}" for pattern in ("test-*", "pii.c*", "hidden", "*-typo")))
+        pair.run_once("--no-acls", *(f"--exclude={pattern}" for pattern in ("test-*", "pii.c*", "hidden", "*-typo")))
         [unmatched] = target.logctl("mirror", "account", "-o", "json").json["pattern_warnings"]
         assert "*-typo" in unmatched
         [leaving] = suggested(target.logctl("mirror", "failover", *QUIET, code=1))
@@ -255,7 +256,7 @@ def test_describe_on_every_group_lists_every_group(tmp_path: Path) -> None:
         grant = ("acl", "grant", ANY_ACL, "-y", "--force", "--operation")
         pair.source.logctl(*grant, "describe", "--principal", "User:ANONYMOUS", "--group", "*")
         run_command(*grant, "all", "--principal", "User:admin", "--cluster", "-b", pair.source.address)
-        pair.run_once()
+        pair.run_once("--no-acls")
         assert "a DENY" in pair.target.logctl("mirror", "verify", "--strict").err
         assert "a DENY" in pair.target.logctl("mirror", "failover", *QUIET).err
 

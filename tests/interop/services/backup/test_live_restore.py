@@ -127,6 +127,8 @@ def follow_messages(line, producers, consumers, resets, depth=0):
         wait_until(
             lambda: run_in_process("group", "list", *LIBRARIES).out.lower().count("empty") == 2, "the members to leave"
         )
+    for command in re.findall(r"hint: first run `logctl ([^`]*)`", text):
+        assert run(f"{command} -y").code == 0
     replays = set(re.findall(r"replay the whole topic[^`\n]*`logctl (group reset [^`]*)`", text))
     resets.update(replays)
     advised = list(dict.fromkeys(re.findall(r"`logctl (backup restore [^`]*--replace[^`]*)`", text)))
@@ -174,10 +176,16 @@ def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creatio
             applications.await_more(40)
         supervised = SupervisedConsumer(bootstrap, stack, monkeypatch)
         supervised.start()
-        wait_until(supervised.values, "the supervised consumer to read")
+        read = supervised.runs[0].events
+        wait_until(lambda: len({at for one in read if one.what == READ for at in one.offsets}) == 3, "all partitions")
         supervised.stop()
         allow = "" if creation == "manual" else "--allow deleted-topic-exists"  # the producers create the topics again
+        if engine == "apache":  # its brokers cannot refuse the last writes
+            assert run(f"topic delete orders prices -y {allow}").code == 5
+            producers.stop()
         assert run(f"topic delete orders prices -y {allow}").code == 0
+        if creation != "manual" and not producers.running:
+            producers.start()
         if creation != "manual":
             producers.await_more(10)
 

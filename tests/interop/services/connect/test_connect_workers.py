@@ -65,7 +65,7 @@ def test_two_workers_with_tls_copy_a_file_through_a_secured_cluster(folder: Path
     keystore, truststore = folder / "tls/node.pem", folder / "tls/ca.pem"
     write_https_settings(keystore, truststore)
     for port in (free_port(), 0):
-        options = "--port", port, "--metrics-port", 0, "--config", "worker.properties"
+        options = "--port", port, "--metrics-port", 0, "--insecure", "--config", "worker.properties"
         logctl("connect", "run", "--detach", *options, *PATIENT)
     Path("in.txt").write_text("one\ntwo\n")
     Path("files.yaml").write_text(f"""

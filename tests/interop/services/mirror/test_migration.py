@@ -52,7 +52,7 @@ COMPACTED_SOON = (
 )  # fmt: skip
 RIGHTS = {
     "source": {
-        "--topic=*": ("read", "describe-configs"),
+        "--topic=*": ("read", "describe-configs", "alter-configs"),
         "--group=*": ("describe",),
     },
     "target": {
@@ -183,7 +183,8 @@ def migrate(
 ) -> None:
     """The application runs on the source before, and on the target afterwards."""
     chance = random.Random(seed)
-    with MirrorProcess(folder / f"mirror-to-{target.context}", source.as_source, target.as_target) as mirror:
+    ends = source.as_source, target.as_target
+    with MirrorProcess(folder / f"mirror-to-{target.context}", *ends, "--no-acls") as mirror:  # one cluster has none
 
         def crash_mirror() -> None:
             mirror.kill()
