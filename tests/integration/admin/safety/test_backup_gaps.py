@@ -79,13 +79,14 @@ def test_a_saved_prune_does_not_remove_what_has_become_the_last_backup(logctl, s
     assert points(logctl, store) == [first]
 
 
-def test_no_age_removes_the_point_before_an_empty_successor(logctl, store):
+def test_no_age_removes_the_point_before_an_empty_successor(logctl, new_operator, store):
+    (other := new_operator()).write("x")  # so that the last point has records too
     logctl.write("a")
     for _ in range(2):
         logctl(f"backup create {store} --topic @")
     logctl("topic delete @ -y")
     logctl("topic create @ --partitions 2")
-    logctl(f"backup create {store} --topic @", code=4)
+    logctl(f"backup create {store} --topic @ --topic {other.topic}", code=4)
     before = points(logctl, store)
     logctl(f"backup prune {store} --older-than 1ms -y")
     assert points(logctl, store) == before[1:]
