@@ -86,7 +86,7 @@ def restrictions_plan(session: Session, saved: PointIndex, names: Mapping[str, s
         changes = tuple(Change(resource, None, {"permission": "deny"}) for resource in step.about)
         plan = Plan("", changes, (step,), wants=SnapshotRequest(resources=step.about)).allowing("others-locked-out")
     if opened := opened_by_patterns(originals, present | added, closed):
-        advice = f"first deny that with {Command('acl grant --deny')}"
+        advice = f"first deny that with {Command('acl grant --deny-principal USER')}"
         return plan.with_consequences([warning(_MORE_OPEN, opening_sentence(opened), advice, topics=sorted(opened))])
     return plan
 

@@ -193,7 +193,9 @@ def _more_open_warnings(source: Cluster, target: Cluster, mirror: FoundMirror, d
         opened := opened_by_patterns(originals, final, {topic: definition.target_topic(topic) for topic in topics})
     ):
         return []
-    advice = f"first revoke these ACLs on the target, or deny that access with {Command('acl grant --deny')}"
+    advice = (
+        f"first revoke these ACLs on the target, or deny that access with {Command('acl grant --deny-principal USER')}"
+    )
     return [warning("copy-more-open", opening_sentence(opened), advice, topics=sorted(opened))]
 
 

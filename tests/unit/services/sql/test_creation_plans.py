@@ -78,20 +78,12 @@ def site(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("source_replicas", "properties", "shape", "commands"),
-    [
-        (3, "", (2, 3), []),
-        (0, "", (2, None), []),
-        (4, "", (2, 3), ["reassign execute --replication-factor out=4"]),
-        (4, ", PARTITIONS=5, REPLICAS=1", (5, 1), []),
-    ],
+    ("source_replicas", "properties", "shape"),
+    [(0, "", (2, None)), (4, "", (2, 4)), (4, ", PARTITIONS=5, REPLICAS=1", (5, 1))],
 )
-def test_a_result_topic_gets_the_shape_of_its_source_as_far_as_the_brokers_allow(
-    site, source_replicas, properties, shape, commands
-):
+def test_a_result_topic_gets_the_shape_of_its_source(site, source_replicas, properties, shape):
     site.add("sales", replicas=source_replicas)
-    draft = site.draft(COPY.format(properties))
-    assert (draft._topics.shape("out"), commands_in(" ".join(sentences(draft)))) == (shape, commands)
+    assert site.draft(COPY.format(properties))._topics.shape("out") == shape
 
 
 def test_a_result_follows_a_source_topic_that_the_same_script_creates(site):

@@ -73,7 +73,7 @@ def restart(monkeypatch):
         fix_results(monkeypatch, mirror_advice, has_saved_state=True, input_histories={})
         fix_results(monkeypatch, state_transfer, _source=SimpleNamespace(cluster_id="source"))
         monkeypatch.setattr(state_transfer, "_has_topic", lambda cluster, *_: cluster.cluster_id in changelog_on)
-        plan = control.RestartQuery(old.id, start).resolve(fixed_session(*topics.values())).planned
+        plan = control.RestartQuery(old.id, start).resolve(fixed_session(*topics.values())).plan(None)
         return plan, query_from(plan.steps[-1].arguments["new_queries"][0])
 
     return planned
