@@ -194,7 +194,7 @@ def _more_open_warnings(source: Cluster, target: Cluster, mirror: FoundMirror, d
     ):
         return []
     advice = (
-        f"first revoke these ACLs on the target, or deny that access with {Command('acl grant --deny-principal USER')}"
+        f"first revoke these ACLs on the target, or override them with {Command('acl grant --deny-principal USER')}"
     )
     return [warning("copy-more-open", opening_sentence(opened), advice, topics=sorted(opened))]
 
