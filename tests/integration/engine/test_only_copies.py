@@ -49,8 +49,10 @@ def test_an_empty_folder_in_place_of_the_store_gets_no_segment(tmp_path):
     store = tmp_path / "store"
     with running_node(tmp_path / "data", NODE_SETTINGS | tier_settings(store)) as node:
         values = fill_tiered(node.address, "events", 40)
+        node.stop()  # so that no upload is under way
         store.rename(tmp_path / "volume")
         store.mkdir()
+        node.start()
         write_values(node.address, "events", later := numbered(40, 40))
         wait_until(lambda: "nothing is uploaded or deleted there" in node.diary, "the refused upload")
         store.rmdir()  # fails unless the folder is empty

@@ -56,15 +56,17 @@ def test_a_copy_deletes_nothing_in_the_store_of_its_original(tmp_path):
     start = "up", "--data", str(copy), "--port", "0", "--detach", "--as-copy", "-y"
     try:
         assert run("up", "--data", str(live), "--port", "0", "--detach", "--tier", str(store), *interval).code == 0
-        values = fill_tiered(address := addresses_in(live)[0], "events", 40)
+        values = fill_tiered(addresses_in(live)[0], "events", 40)
+        assert run("down", "--data", str(live)).code == 0
         shutil.copytree(live, copy)
-        assert run(*start).code == 5
         shutil.copytree(store, own)
+        assert run("up", "--data", str(live), "--detach").code == 0
+        assert run(*start).code == 5
         assert run(*start, "--tier", str(own), "--change-tier").code == 0
         assert read_values(addresses_in(copy)[0], "events") == values
         assert run("topic", "delete", "events", "-y", "-b", addresses_in(copy)[0]).code == 0
         wait_until(lambda: not stored_files(own, "events"), "the deletion in the copy's store")
-        assert read_values(address, "events") == values
+        assert read_values(addresses_in(live)[0], "events") == values
     finally:
         for folder in live, copy:
             run("down", "--data", str(folder))
