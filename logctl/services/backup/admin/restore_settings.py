@@ -121,7 +121,7 @@ class SettingsChoice:
             brokers = len(self._session.cluster.brokers)
             raise Declined(
                 f"topic {self._name} cannot get {self._shape['replication_factor']} replicas: {error.message}",
-                f"add brokers, or accept fewer with {Command(t'backup restore --replication-factor {brokers}')}",
+                f"add brokers, or repeat the command with --replication-factor {brokers}",
             )
         if error:
             if error.kafka_name in _OBJECTIONS:

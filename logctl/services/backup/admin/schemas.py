@@ -121,7 +121,7 @@ def _lost_ids(store: BackupStore, sources: Sequence[TopicSource], known: Collect
                 f"records of topic {source['topic']} have the schema id {join_names(ids, 5)}, which no backup holds; "
                 "a registry can give that id to another schema, and the records then decode wrongly"
             )
-            advice = f"first import the schemas from the original registry with {Command('schema import DIR')}"
+            advice = f"import the original's schemas with {Command('schema import DIR')}, and then add --no-schemas"
             yield warning("schema-ids-lost", message, advice, topic=source["topic"], ids=ids[:100])
 
 
