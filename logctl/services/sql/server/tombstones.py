@@ -6,14 +6,13 @@ it has been behind for that long, and compaction has removed records that it has
 
 from __future__ import annotations
 
-import time
 from collections.abc import Mapping
 from typing import Final
 
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import Portion, SpanReader
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.services.sql.model.definitions import QueryDefinition
@@ -41,15 +40,15 @@ class TombstoneWatch:
         """Compare the committed offsets with the tables, from time to time. Raises QueryFailed."""
         if not self._tables or not self._interval.expired:
             return
-        deadline, now_ms = Deadline(TIMEOUT_S, whole=self._lifetime), time.time_ns() // 1_000_000
+        deadline, checked_ms = Deadline(TIMEOUT_S, whole=self._lifetime), now_ms()
         places = [place for place in offsets if place[0] in self._tables]
         ends = {place: held.end for place, held in ranges(self._cluster, places, True, deadline).items()}
-        for time_ms, marked in filter(None, (self._mark, (now_ms, ends))):
+        for time_ms, marked in filter(None, (self._mark, (checked_ms, ends))):
             if self.caught_up_ms is None or all(offsets[place] >= end for place, end in marked.items()):
                 self.caught_up_ms, self._mark = time_ms, None
-        self._mark = self._mark or (now_ms, ends)
+        self._mark = self._mark or (checked_ms, ends)
         retentions_ms = self._retentions_ms(deadline)
-        behind_ms = now_ms - (self.caught_up_ms or now_ms)
+        behind_ms = checked_ms - (self.caught_up_ms or checked_ms)
         overdue = (place for place in places if offsets[place] < ends[place] and behind_ms > retentions_ms[place[0]])
         if place := self._first_compacted({place: (offsets[place], ends[place]) for place in overdue}):
             raise QueryFailed(
