@@ -209,6 +209,7 @@ def test_the_dashboard_shows_the_account_and_fails_over_once_the_operator_names_
         dash.press("F")
         dash.wait_for("Leave")
         dash.press("enter")
+        dash.wait_for("--leave")  # the line can wrap between these words
         dash.wait_for("topic:dash.state")
         assert not pair.target.control("dash").phase.is_failed_over
         dash.press("enter", "I")
