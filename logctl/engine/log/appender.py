@@ -194,11 +194,13 @@ class Appender:
                     known = log.producers.admit(producer_id, epoch, sequence, delta, transactional)
                     if known is not None:
                         return Appended(known.base_offset, known.last_offset, -1, log.start_offset, True)
+                    if tag < -1:
+                        log.producers.check_condition(producer_id, tag, log.end_offset)
                 base = log.end_offset
                 last = base + delta
                 self._place(batches, base, last, leader_epoch, timestamp, now_ms)
                 if producer_id >= 0:
-                    log.producers.record(producer_id, epoch, sequence, delta, last, timestamp, transactional)
+                    log.producers.record(producer_id, epoch, sequence, delta, last, timestamp, transactional, now_ms)
                 return _new_tuple(Appended, (base, last, -1, log.start_offset, False))
         return self._stage_checked(batches, leader_epoch, now_ms, origin)
 
@@ -252,6 +254,7 @@ class Appender:
         numbers = (header.producer_id, header.producer_epoch, header.base_sequence)
         known = log.producers.admit(*numbers, header.last_offset_delta, header.is_transactional)
         if known is None:
+            log.producers.check_condition(header.producer_id, header.leader_epoch, log.end_offset)
             return None
         time_ms = known.timestamp if self._own_time else -1
         return Appended(known.base_offset, known.last_offset, time_ms, log.start_offset, True)
@@ -277,7 +280,7 @@ class Appender:
                 self._aborted_now.setdefault(log.active, []).append(aborted_entry(log.producers, completed))
             return
         numbers = (header.producer_id, header.producer_epoch, header.base_sequence, header.last_offset_delta)
-        log.producers.record(*numbers, last, timestamp, header.is_transactional)
+        log.producers.record(*numbers, last, timestamp, header.is_transactional, now_ms)
 
     def _place(self, batch: memoryview, base: int, last: int, leader_epoch: int, timestamp: int, now_ms: int) -> None:
         """Stamp a checked batch, and put it behind the others of this round."""

@@ -11,6 +11,9 @@ batch is compared with that before it is written:
     a newer epoch                                         must begin with 0, else OUT_OF_ORDER_SEQUENCE_NUMBER
     an unknown producer                                   written, whatever its number: its state may have expired
 
+A state expires by the timestamp of its last batch. A batch with an old timestamp, such as a copy, counts from its
+arrival instead, until the log is closed.
+
 A producer's state is an immutable tuple that each batch replaces. So batches that were staged but could not be written
 are undone by restoring the old tuples (`rollback`), and a snapshot for the disk is a plain copy. When a producer's very
 first batch is undone, its state becomes "must begin with 0": otherwise its second batch, which may be on its way
@@ -21,6 +24,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from logctl.wire import append_conditions
 from logctl.wire.errors import (
     INVALID_PRODUCER_EPOCH,
     INVALID_TXN_STATE,
@@ -32,6 +36,7 @@ from logctl.wire.errors import (
 REMEMBERED_BATCHES: Final = 5
 MAX_SEQUENCE: Final = (1 << 31) - 1
 NO_OFFSET: Final = -1
+_LATE_MS: Final = 60_000
 
 _new = tuple.__new__
 """Makes a named tuple in half the time its own constructor takes; this file is on the path of every batch."""
@@ -68,10 +73,11 @@ class CompletedTransaction(NamedTuple):
 class ProducerStates:
     """Producer id -> Producer. Changes can be taken back until `commit`."""
 
-    __slots__ = ("_completed", "_completed_now", "_ongoing", "_states", "_undo", "snapshot_offset")
+    __slots__ = ("_arrived_ms", "_completed", "_completed_now", "_ongoing", "_states", "_undo", "snapshot_offset")
 
     def __init__(self) -> None:
         self._states: dict[int, ProducerStateEntry] = {}
+        self._arrived_ms: dict[int, int] = {}
         self._ongoing: dict[int, int] = {}
         self._completed: list[CompletedTransaction] = []
         self._completed_now: list[CompletedTransaction] = []
@@ -109,6 +115,16 @@ class ProducerStates:
         if duplicate is None:
             self.check(producer_id, epoch, base_sequence, transactional)
         return duplicate
+
+    def check_condition(self, producer_id: int, field: int, end_offset: int) -> None:
+        """Raise WireError unless the condition in the leader epoch of a producer's batch holds."""
+        state = self._states.get(producer_id)
+        last_offset = state.batches[-1].last_offset if state is not None and state.batches else NO_OFFSET
+        if not append_conditions.holds(field, end_offset, last_offset):
+            message = (
+                f"The partition ends at offset {end_offset}, and has records that producer {producer_id} did not expect"
+            )
+            raise WireError(OUT_OF_ORDER_SEQUENCE_NUMBER, message)
 
     def has_begun(self, producer_id: int, epoch: int, base_sequence: int, delta: int) -> bool:
         """Return whether a batch is a duplicate, or its producer has a transaction open in this partition."""
@@ -162,8 +178,11 @@ class ProducerStates:
         last_offset: int,
         timestamp: int,
         transactional: bool,
+        now_ms: int = -1,
     ) -> None:
-        """Remember a batch of data that was checked."""
+        """Remember a batch of data that was checked. `now_ms` is left out for a batch that is read from the log."""
+        if now_ms - timestamp > _LATE_MS:
+            self._arrived_ms[producer_id] = now_ms
         state = self._states.get(producer_id)
         self._undo.append((producer_id, state))
         last_sequence = base_sequence + delta
@@ -281,10 +300,12 @@ class ProducerStates:
         gone = [
             producer_id
             for producer_id, state in self._states.items()
-            if state.transaction_start == NO_OFFSET and now_ms - state.last_timestamp >= expiration_ms
+            if state.transaction_start == NO_OFFSET
+            and now_ms - max(state.last_timestamp, self._arrived_ms.get(producer_id, -1)) >= expiration_ms
         ]
         for producer_id in gone:
             del self._states[producer_id]
+            self._arrived_ms.pop(producer_id, None)
         return gone
 
 
