@@ -187,6 +187,11 @@ SERVICE_FORMATS: Final = (
 )
 
 
+def is_query_outbox(topic: str) -> bool:
+    """Return whether the topic has the results that a SQL query is about to write. No copy of it can be used."""
+    return topic.startswith("_logctl_changelog_") and topic.endswith("_outbox")
+
+
 def customary_format(topic: str) -> ServiceFormat | None:
     """Return the format that the name suggests. A name alone proves nothing: see `service_topics.py`."""
     return next((entry for entry in reversed(SERVICE_FORMATS) if re.fullmatch(entry.names, topic)), None)

@@ -254,9 +254,7 @@ def copy(
     skip_record: Annotated[
         str | None, Argument("Continue a copy without the refused record at which it stopped.", "PARTITION:OFFSET")
     ] = None,
-    allow_repeats: Annotated[
-        bool, Argument("Use no transactions, so records may repeat after an interruption.")
-    ] = False,
+    allow_repeats: Annotated[bool, Argument("Commit no intent, so records may repeat after an interruption.")] = False,
     from_context: Annotated[
         str | None,
         Argument("Read the source from the cluster of this context; -C selects the target's cluster.", "NAME"),
@@ -273,7 +271,7 @@ def copy(
     Details:
     The command copies committed records, up to the end offsets of its preview. Keys, values and tombstones stay
     byte for byte. The records of one source partition keep their order; records of different source partitions do
-    not, even with the same key. Within one cluster, transactions deliver each record once; otherwise an interruption
+    not, even with the same key. Within one cluster, each record is delivered once; otherwise an interruption
     may repeat records. A record that the target refuses stops the copy. --to-origin reads the headers of Spring for
     Apache Kafka, Spring Cloud Stream, Quarkus, Connect, Streams, share groups and --origin-headers, removes these
     headers, and restores the original's timestamp if a header has it. Exits with 4 if a record had no usable origin,

@@ -177,6 +177,16 @@ def unreadable_warning(session: Session, given: dict[str, Any], topic: str, find
     return warning(UNREADABLE, f"{finding}; the copy would leave such records out", advice, topic=topic, **fields)
 
 
+def unremembered_letters(topic: str, spans: Iterable[Sequence[int]], reason: str) -> Consequence:
+    """Return the harm of dead letters that may have gone back at a time of which the ledger knows nothing."""
+    message = (
+        f"the dead letters at {ranges_text(spans)} of topic {topic} {reason}, so this cluster does not know which of "
+        "them have gone back before"
+    )
+    advice = "if some have, begin behind them with --from and a --group, whose offsets move with mirrors and backups"
+    return warning("repeats-unremembered", message, advice, topic=topic)
+
+
 def copy_command(session: Session, given: dict[str, Any], **changed: Any) -> str:
     """Return the whole command for a hint, with the flags of the session's cluster."""
     return find("record", "copy").advised(given | changed, session.target).line

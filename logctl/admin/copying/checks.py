@@ -11,7 +11,8 @@ from logctl.admin.changes.guard import rules_refusal
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
-from logctl.admin.copying.arguments import NAME_PREFIX, RecordCopy, progress_group, transactional_id_of
+from logctl.admin.copying.arguments import NAME_PREFIX, RecordCopy, transactional_id_of
+from logctl.admin.copying.intent import intent_group
 from logctl.admin.copying.progress import read_progress
 from logctl.admin.listings.wording import with_noun
 from logctl.client.admin.cluster import topic_operations
@@ -103,8 +104,8 @@ def transaction_obstacle(session: Session, copy: RecordCopy) -> str:
     needs = []
     if cluster.offers("DescribeTransactions") and is_id_hidden(cluster, transactional_id_of(copy), deadline):
         needs.append(f"Write on the transactional ids with the prefix {NAME_PREFIX}")
-    if not _may_commit(session, progress_group(copy)):
-        needs.append(f"Read on the groups with the prefix {NAME_PREFIX} or on a --group")
+    if not _may_commit(session, intent_group(copy)):
+        needs.append(f"Read on the groups with the prefix {NAME_PREFIX}")
     if copy["source_cluster"] and _lacking(session, "read", [copy["source"]]):
         needs.append(f"Read on topic {copy['source']}")
     return f"for transactions, this user needs {', and '.join(needs)}" if needs else ""

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from logctl.admin.copying.arguments import RecordCopy
+from logctl.admin.copying.intent import SentSpans
 from logctl.admin.copying.ledger import LeftOut
 from logctl.admin.copying.pace import CopyPace
 from logctl.admin.copying.rewriting import changed_rows, changes_records
@@ -113,8 +114,9 @@ class ChunkMaker:
         limits: Mapping[str, int],
         pace: CopyPace,
         left_out: LeftOut = LeftOut(),  # noqa: B008 - immutable
+        sent: SentSpans | None = None,
     ) -> None:
-        self._left_out = left_out
+        self._left_out, self._sent = left_out, list(sent or ())
         self._copy, self._selection, self._limits, self._pace = copy, selection, limits, pace
         self._needs_records = bool(selection or copy["to_origin"] or changes_records(copy))
         is_altered = self._needs_records or copy["rate"]
@@ -123,10 +125,13 @@ class ChunkMaker:
 
     def chunks(self, portion: Portion) -> Iterator[CopyChunk]:
         """Yield the chunks of a portion, each sized by the pace at that moment. Raises UnreadableBatch."""
+        number = portion.partition[1]
         try:
             batches = [(batch, header) for batch in portion.batches if (header := check_batch(batch)).count]
-            has_gaps = self._left_out.shared([(portion.partition[1], portion.since, portion.until)])
-            if self._is_plain and not has_gaps and batches and batches[-1][1].last_offset < portion.until:
+            has_gaps = self._left_out.shared([(number, portion.since, portion.until)])
+            self._sent = [entry for entry in self._sent if entry[1].number != number or entry[1].end > portion.since]
+            is_new = all(span.number != number for _, span in self._sent)
+            if self._is_plain and is_new and not has_gaps and batches and batches[-1][1].last_offset < portion.until:
                 yield from self._whole(portion, batches)
                 return
             for unpacked in _unpacked(batches):
@@ -136,7 +141,7 @@ class ChunkMaker:
             verify = Command(t"record verify {portion.partition[0]}", on=self.source)
             hint = f"find the damage with {verify}"
             raise UnreadableBatch(f"{where}: a batch cannot be read: {error}", hint) from error
-        yield CopyChunk(portion.partition[1], portion.until)
+        yield CopyChunk(number, portion.until)
 
     def _whole(self, portion: Portion, batches: Sequence[_Checked]) -> Iterator[CopyChunk]:
         [target], number = self._copy["targets"], portion.partition[1]
@@ -222,7 +227,8 @@ class ChunkMaker:
         """Return the chunk of the rows with the numbers in `part`, which ascend."""
         is_routed = np.array([place is not None for place in routes.places])[routes.numbers[part]]
         routed = part[is_routed]
-        ordered = routed[np.argsort(routes.numbers[routed], kind="stable")]
+        unsent = self._unsent(number, rows, routed, routes)
+        ordered = unsent[np.argsort(routes.numbers[unsent], kind="stable")]
         firsts = np.flatnonzero(np.diff(routes.numbers[ordered], prepend=-1))
         places = [place for index in routes.numbers[ordered[firsts]].tolist() if (place := routes.places[index])]
         chosen = rows.chosen(ordered)._replace(first_rows=[*firsts.tolist(), len(ordered)])
@@ -238,6 +244,14 @@ class ChunkMaker:
             batches += [(place, batch) for batch in rewrite.batches]
         chunk = CopyChunk(number, int(rows.offsets[part[-1]]) + 1, batches, rows.offsets[part[~is_routed]].tolist())
         return chunk._replace(copied=rows.offsets[routed].tolist()) if self._selection else chunk
+
+    def _unsent(self, number: int, rows: SourceRows, routed: Numbers, routes: _Routes) -> Numbers:
+        """Return the row numbers without those that an earlier run has sent."""
+        for place, span in self._sent:
+            if span.number == number and place in routes.places:
+                offsets, is_there = rows.offsets[routed], routes.numbers[routed] == routes.places.index(place)
+                routed = routed[~(is_there & (offsets >= span.first) & (offsets < span.end))]
+        return routed
 
 
 def _partitions(copy: RecordCopy, source: int, rows: SourceRows, count: int) -> Numbers:

@@ -13,6 +13,7 @@ from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy, copies_in, unreadable_warning
 from logctl.admin.copying.checks import known_settings
+from logctl.admin.copying.intent import has_intent
 from logctl.admin.copying.ledger import LeftOut, ledger_of, read_ledger
 from logctl.admin.copying.left_out import left_out_of
 from logctl.admin.copying.progress import read_progress, remaining_copy
@@ -147,7 +148,7 @@ def _sampled_consequences(plan: Plan, session: Session) -> Iterator[Consequence]
             sample = _Sample(source, copy, left_out_of(source, copy, ledger))
             if sample.has_masked or (_leaves_masks(source, copy) and not sample.is_whole):
                 yield _unmasked(copy, is_certain=sample.has_masked)
-            if not (ledger or read_progress(copy)):
+            if not (ledger or read_progress(copy) or (has_ledger and has_intent(session, copy))):
                 yield from _present_records(session, copy, sample)
             yield from _merged_keys(copy, sample, partition_count(source.cluster, copy["source"]))
             yield from _misplaced_keys(session, source, copy, sample)

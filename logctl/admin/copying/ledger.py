@@ -4,7 +4,7 @@ Theory of operation
 -------------------
 Each route has a group without members. The metadata of its commit in a source partition lists the offsets that were
 sent. The committed offset is -1, which stands for none, so no tool reports a lag. A copy commits the list together with
-its records, and all copies of a route share a transactional id, so only one of them writes at a time.
+its positions, and all copies of a route share a transactional id, so only one of them writes at a time.
 
 Brokers limit the metadata to 4 KiB. If the sent offsets no longer fit, the ranges that a copy has read are listed under
 a digest of its filters. A copy with the same filters leaves these ranges out, and any other copy of them is refused. If

@@ -30,6 +30,7 @@ from logctl.admin.copying.arguments import (
     route_text,
     spans_text,
     unreadable_warning,
+    unremembered_letters,
 )
 from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.ledger import LeftOut, SentRecords, filters_digest, ledger_group, read_ledger
@@ -256,7 +257,7 @@ class CopyRecords(NamedTuple):
         is_empty = (selection.count == 0 or not has_unsent) and not (self.group or selection.unexamined)
         if not selection.spans or is_empty:
             return self._empty_plan(filters, warnings, was_sent=bool(sent.shared(selection.spans)))
-        warnings += self._repeat_warnings(ledger, digest, selection.spans)
+        warnings += self._repeat_warnings(ledger, digest, selection)
         warnings += passed_warnings(session, source, selection, self.group, self.given)
         copy = self._arguments(session, source, topic, selection.spans, names)
         copy["new_settings"] = new_settings
@@ -349,10 +350,14 @@ class CopyRecords(NamedTuple):
             yield warning("dead-letters-ambiguous", message, advice, records=len(unclear))
 
     def _repeat_warnings(
-        self, ledger: dict[int, SentRecords] | str, digest: str, spans: list[list[int]]
+        self, ledger: dict[int, SentRecords] | str, digest: str, selection: CopySelection
     ) -> Iterator[Consequence]:
         if self.skips_copied is False:
             return
+        spans, moved = selection.spans, selection.relocated
+        if moved and not (self.target or self.group or isinstance(ledger, str)):
+            unknown = ([number, first, moved[number]] for number, first, _ in spans if number in moved)
+            yield unremembered_letters(self.source, unknown, "come from a backup or a mirror")
         if isinstance(ledger, str):
             if not (self.target or self.group):
                 message = f"the cluster cannot remember which dead letters have gone back: {ledger}"
@@ -509,7 +514,7 @@ def _summary(copy: RecordCopy) -> Iterator[str]:
     yield f"timestamps: {kept if copy['keeps_timestamps'] else 'the time of the copy'}"
     yield from header_lines(copy)
     if not copy["repeats_because"]:
-        yield "delivery: each record once, by transactions; read_uncommitted consumers also see aborted copies"
+        yield "delivery: each record once, also after an interruption"
     if copy.get("skips_copied"):
         yield "repetition: the cluster remembers the copied offsets, and a later copy leaves them out"
     if copy["group"]:

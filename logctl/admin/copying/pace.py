@@ -1,8 +1,9 @@
-"""Sizes the chunks and the queue of a copy by the rate at which the target acknowledges bytes.
+"""Sizes the chunks and the requests of a copy by the rate at which the target acknowledges bytes.
 
-A commit waits for the queue and for one chunk. Each has the bytes of about one second, so a transaction lasts a few
-seconds at any pace. The rate is a mean over ten seconds, because a broker's quota admits about ten seconds' worth of
-bytes at once before it delays the producer. The time before the copy counts as idle, so a copy starts small.
+A chunk has the bytes of about one second, and so have the requests in flight. A commit, which shares their connections,
+therefore waits a few seconds at any pace. The rate is a mean over ten seconds, because a broker's quota admits about
+ten seconds' worth of bytes at once before it delays the producer. The time before the copy counts as idle, so a copy
+starts small.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ class CopyPace:
 
     @property
     def window_bytes(self) -> int:
-        """The limit for the queue, and for a chunk of several records."""
+        """The limit for the requests in flight, and for a chunk of several records."""
         return min(_LARGEST_BYTES, max(_SMALLEST_BYTES, int(self._rate_at(self._clock()) * _WINDOW_S)))
 
     def acknowledge(self, size_bytes: int) -> None:

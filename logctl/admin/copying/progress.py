@@ -22,7 +22,8 @@ class CopyProgress:
     """`positions`: the next offset by partition. `expired`: the offsets that were deleted before they were read.
     `unrouted`: the dead letters without a usable origin. `refused`: PARTITION:OFFSET of the record that last stopped
     the copy. `skipped`: the partition and the offset of each record that --skip-record has left out.
-    `unexamined`: the records that --skip-unreadable has left out, and `unexamined_examples` the first of them."""
+    `unexamined`: the records that --skip-unreadable has left out, and `unexamined_examples` the first of them.
+    `intent`: the text of the last committed intent."""
 
     positions: dict[str, int] = field(default_factory=dict)
     target_ids: dict[str, str] = field(default_factory=dict)
@@ -32,6 +33,7 @@ class CopyProgress:
     skipped: list[list[int]] = field(default_factory=list)
     unexamined: int = 0
     unexamined_examples: list[str] = field(default_factory=list)
+    intent: str = ""
 
 
 def read_progress(copy: RecordCopy) -> CopyProgress | None:

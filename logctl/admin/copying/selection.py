@@ -10,7 +10,7 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.checks import ABSENT_ORIGIN
 from logctl.admin.copying.ledger import LeftOut
-from logctl.admin.copying.source import batch_records, committed_reader, examined, later_letters
+from logctl.admin.copying.source import committed_reader, examined, headed_records, later_letters
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.records.origins import NO_HEADER, MissingParts, origin_of
 from logctl.client.admin.offsets import fetch_offsets
@@ -19,6 +19,7 @@ from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.consuming.open_transactions import OpenTransaction, open_transactions_text
 from logctl.client.consuming.span_reader import deleted_text
 from logctl.client.positions import PositionKind, TopicPartition, ranges, time_stop_remark
+from logctl.client.producing.exact_writer import is_relocated
 from logctl.common.advice import Command
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 
@@ -45,7 +46,8 @@ class CopySelection:
     """`spans`: partition, first offset and end. After `scan`, `count` has the selected records, `origins` the dead
     letters by topic, and `unrouted` the other dead letters by reason. `misses` has the records within the spans
     that the filters leave out, by partition. `unexamined`: the first record that the filters cannot examine, in
-    words. `superseded`: the partition and the offset of each selected dead letter that a later one supersedes."""
+    words. `superseded`: the partition and the offset of each selected dead letter that a later one supersedes.
+    `relocated`: by partition, the offset behind the last selected record that a mirror or a restore has written."""
 
     def __init__(self, source: Session, topic: str, options: ConsumeOptions, group: str | None) -> None:
         self._source, self.topic = source, topic
@@ -54,6 +56,7 @@ class CopySelection:
         self.origins, self.unrouted = Counter[str](), Counter[str]()
         self.misses = Counter[int]()
         self.missing = MissingParts()
+        self.relocated: dict[int, int] = {}
         self.superseded: list[list[int]] = []
         self.ambiguous: list[str] = []
         """The places of the selected dead letters that may be superseded."""
@@ -117,7 +120,7 @@ class CopySelection:
             superseded = later.certain | (later.doubtful if skips_superseded else set())
             ambiguous = (later.doubtful | later.unordered) - superseded
         with self._source.front_end.progress() as show:
-            for number, batch in batch_records(committed_reader(self._source, self.topic, spans)):
+            for number, batch, header in headed_records(committed_reader(self._source, self.topic, spans)):
                 read += len(batch)
                 show(f"read {counted(read, 'record')} of topic {self.topic} for the preview")
                 records = [record for record in batch if not sent.of(number).has(record.offset)]
@@ -126,6 +129,8 @@ class CopySelection:
                 kept = [records[at] for at in matching if (number, records[at].offset) not in superseded]
                 kept = kept[: None if at_most is None else at_most - self.count]
                 self.count += len(kept)
+                if kept and is_relocated(header):
+                    self.relocated[number] = kept[-1].offset + 1
                 self.ambiguous += (f"{number}:{one.offset}" for one in kept if (number, one.offset) in ambiguous)
                 is_full = self.count == at_most
                 passed_doubts = [doubt for doubt in doubts if not is_full or doubt[0] < kept[-1].offset]

@@ -21,7 +21,7 @@ from logctl.client.producing.partitioner import key_hashes
 from logctl.client.routing import Cluster
 from logctl.common.advice import advising
 from logctl.common.errors import Cancelled
-from logctl.wire.records import Record
+from logctl.wire.records import BatchHeader, Record
 
 if TYPE_CHECKING:
     from logctl.admin.records.search.selection import RecordSelection
@@ -65,9 +65,14 @@ def refuse_cancelled(session: Session) -> None:
 
 def batch_records(reader: SpanReader) -> Iterator[tuple[int, list[Record]]]:
     """Yield the partition and the records of each batch."""
+    return ((number, records) for number, records, _ in headed_records(reader))
+
+
+def headed_records(reader: SpanReader) -> Iterator[tuple[int, list[Record], BatchHeader]]:
+    """As `batch_records`, with each batch's header."""
     for event in reader.events():
         if isinstance(event, Portion):
-            yield from ((event.partition[1], records) for records, _ in reader.records(event))
+            yield from ((event.partition[1], *batch) for batch in reader.records(event))
 
 
 def later_letters(source: Session, topic: str, firsts: Mapping[int, int]) -> Superseded:

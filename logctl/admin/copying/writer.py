@@ -2,118 +2,147 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from collections.abc import Callable
+from typing import Final
 
 from logctl.admin.copying.chunks import CopyChunk, RefusedRecord
+from logctl.admin.copying.intent import AnnouncedLane, SentSpans, SourceSpan
 from logctl.admin.copying.pace import CopyPace
-from logctl.admin.restoring.writer import new_producer
 from logctl.client.consuming.read_errors import partition_text
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.producing.batch_sender import RECORD_REFUSALS, BatchRefused, BatchSender, Lane, SendFailure
+from logctl.client.positions import TopicPartition, list_offsets
+from logctl.client.producing.batch_sender import RECORD_REFUSALS, BatchAppended, BatchRefused, Lane
 from logctl.client.producing.batches import OutgoingBatch
 from logctl.client.producing.batches_rewriter import halves
-from logctl.client.producing.transactions import TransactionalProducer
+from logctl.client.producing.exact_writer import CONFLICTS, ExactLane, ExactWriter
 from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import LogctlError
 from logctl.wire.primitives import ZERO_UUID
-from logctl.wire.records import CRC_START, TRANSACTIONAL
+from logctl.wire.special_timestamps import LATEST
 
-_QUEUED_BATCHES: Final = 2000
-_LOOK_AGAIN_S: Final = 0.2
+_ROUND_BATCHES: Final = 200
+"""The intent for so many batches fits into one commit's metadata."""
+_ROUND_WINDOWS: Final = 4
+_SMALLEST_ROUND_BYTES: Final = 256 << 10
+_LARGEST_ROUND_BYTES: Final = 14 << 20
 
 
-class CopyWriter(BatchSender[OutgoingBatch]):
-    """`count`: the acknowledged records. By source partition, `written` has the offset behind the last acknowledged
-    record, and `dropped` the first offset that a refusal has kept from its target."""
+class CopyWriter(ExactWriter[OutgoingBatch]):
+    """Works in rounds: `write` queues chunks, and `announce` makes them the round that is sent after the next `lease`.
+    `renew` commits the intent of the round again.
 
-    def __init__(self, cluster: Cluster, transaction: TransactionalProducer | None, deadline: Deadline) -> None:
-        super().__init__(cluster, deadline.timeout_s, transaction=transaction)
+    `count`: the acknowledged records, and `sent` their batches. By source partition, `dropped` has the first offset
+    that a refusal has kept from its target. `overtaken`: the refusal of a first batch, because a stopped run has
+    written behind the offset in `ends`."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        producer: tuple[int, int],
+        deadline: Deadline,
+        renew: Callable[[], None],
+    ) -> None:
+        super().__init__(cluster, deadline.timeout_s)
+        self.producer = producer
+        self.sent = SentSpans()
+        self.ends: dict[TopicPartition, int] = {}
+        self.overtaken: LogctlError | None = None
         self.count = 0
         self.pace = CopyPace()
-        self.written: dict[int, int] = {}
         self.dropped: dict[int, int] = {}
         self.refused: list[RefusedRecord] = []
-        self._transaction, self._deadline = transaction, deadline
-        self._identity = transaction.identity if transaction else new_producer(cluster, deadline)
+        self._deadline, self._renew = deadline, renew
         self._topic_ids = dict(cluster.topic_ids)
-        self._lanes: dict[TopicPartition, Lane[OutgoingBatch]] = {}
+        self._lanes: dict[TopicPartition, ExactLane[OutgoingBatch]] = {}
         self._sources: dict[OutgoingBatch, int] = {}
-        """The source partition of each queued batch."""
-        self._queued_bytes = 0
+        """The source partition of each announced batch."""
+        self._next: list[tuple[TopicPartition, OutgoingBatch, int]] = []
+        self._next_bytes = self._room_bytes = 0
+
+    @property
+    def is_round_full(self) -> bool:
+        most_bytes = min(_LARGEST_ROUND_BYTES, max(_SMALLEST_ROUND_BYTES, _ROUND_WINDOWS * self.pace.window_bytes))
+        return len(self._next) >= _ROUND_BATCHES or self._next_bytes >= most_bytes
+
+    @property
+    def is_stopped(self) -> bool:
+        return bool(self.refused or self.overtaken)
+
+    def discard_next(self) -> None:
+        self._next, self._next_bytes = [], 0
 
     def write(self, chunk: CopyChunk) -> None:
-        """Queue the chunk's batches, and wait while more is queued than the pace allows."""
-        if self._transaction:
-            for topic, numbers in by_topic({place for place, _ in chunk.batches}).items():
-                self._transaction.add_partitions(topic, numbers)
-            if self._identity != self._transaction.identity:  # sequence numbers begin anew with each epoch
-                self._identity, self._lanes = self._transaction.identity, {}
-        for place, batch in chunk.batches:
-            if place not in self._lanes:
-                self._lanes[place] = Lane(place, self._topic_ids.get(place[0], ZERO_UUID), self._identity)
-            self.enqueue(self._lanes[place], self._tracked(batch, chunk.partition))
-        self.refused += filter(None, [chunk.refused])
-        self._wait_until_queued(self.pace.window_bytes)
+        """Keep the chunk's batches for the next round, and go on sending the present round."""
+        self._next += [(place, batch, chunk.partition) for place, batch in chunk.batches]
+        self._next_bytes += sum(batch.size_bytes for _, batch in chunk.batches)
+        self._work_until(lambda: True)
 
     def flush(self) -> None:
-        """Wait until each batch is acknowledged or dropped."""
-        self._wait_until_queued(0)
-        self.next_transaction()
+        """Wait until each announced batch is acknowledged or dropped."""
+        self._work_until(lambda: not self._sources)
 
-    def _tracked(self, batch: OutgoingBatch, source: int) -> OutgoingBatch:
-        if not self._transaction:
-            batch.data[CRC_START + 1] &= ~TRANSACTIONAL
-        self._sources[batch] = source
-        self._queued_bytes += batch.size_bytes
-        return batch
+    def announce(self) -> None:
+        """Begin the next round. Call `flush` first."""
+        if new := {place for place, _, _ in self._next} - self._lanes.keys():
+            self._deadline.renew()
+            for place, end in list_offsets(self._cluster, dict.fromkeys(new, LATEST), False, self._deadline).items():
+                lane = self._lanes[place] = ExactLane(place, self._topic_ids.get(place[0], ZERO_UUID))
+                lane.identity, lane.offset = self.producer, self.ends.get(place, end)
+        for place, batch, source in self._next:
+            self.enqueue(self._lanes[place], batch)
+            self._lanes[place].announced += 1
+            self._sources[batch] = source
+        self.discard_next()
 
-    def _release(self, batch: OutgoingBatch) -> int:
-        """Stop tracking the batch, and return its source partition."""
-        self._queued_bytes -= batch.size_bytes
-        return self._sources.pop(batch)
+    def announced(self) -> list[AnnouncedLane]:
+        return [
+            AnnouncedLane(place, lane.sequence, lane.offset, [self._span(batch) for batch in lane.queue])
+            for place, lane in self._lanes.items()
+            if lane.queue
+        ]
 
-    def _wait_until_queued(self, most_bytes: int) -> None:
-        cluster, patience = self._cluster, Deadline(self._deadline.timeout_s)
-        while True:
-            results = self.collect()
-            for result in results:
-                if isinstance(result, BatchRefused):
-                    self._on_refused(result)
-                else:
-                    source = self._release(result.batch)
-                    self.written[source] = max(self.written.get(source, 0), result.batch.next_offset)
-                    self.count += result.batch.count
-                    self.pace.acknowledge(result.batch.size_bytes)
-            self.dispatch()
-            if self._queued_bytes <= most_bytes and len(self._sources) <= _QUEUED_BATCHES:
-                return
-            if results or any(cluster.client.throttled_s(broker.address) for broker in cluster.brokers.values()):
-                patience.renew()
-            if patience.expired:
-                problem = next((lane.problem for lane in self.failing), "a leader did not answer")
-                raise OperationFailed(f"the target accepted no records {patience.limit}: {problem}")
-            if not self.has_results:
-                self.await_results(_LOOK_AGAIN_S)
+    def _span(self, batch: OutgoingBatch) -> SourceSpan:
+        return SourceSpan(self._sources[batch], batch.first_offset, batch.next_offset, batch.count)
+
+    def _work_until(self, is_done: Callable[[], bool]) -> None:
+        for result in self.results_until(is_done, Deadline(self._deadline.timeout_s), self._renew):
+            if isinstance(result, BatchRefused):
+                self._on_refused(result)
+            else:
+                self._on_appended(result)
+
+    def _on_appended(self, appended: BatchAppended[OutgoingBatch]) -> None:
+        self.sent.append((appended.lane.partition, self._span(appended.batch)))
+        del self._sources[appended.batch]
+        self.count += appended.batch.count
+        self.pace.acknowledge(appended.batch.size_bytes)
 
     def _on_refused(self, refused: BatchRefused[OutgoingBatch]) -> None:
         lane, batch = refused.lane, refused.lane.queue[0]
         error = refusal(partition_text(lane.partition), refused.code, refused.message, name=lane.partition[0])
-        if refused.code not in RECORD_REFUSALS:
-            raise self._transaction.fail(error) if self._transaction else error
-        if batch.count > 1:
-            source = self._release(batch)
-            self.replace_first(lane, [self._tracked(half, source) for half in halves(batch)])
+        if refused.code in CONFLICTS:
+            error.hint = "another run may have taken over the copy; otherwise repeat the command"
+        if refused.code in CONFLICTS and lane.partition in self.ends and not (lane.sequence or lane.in_doubt):
+            self.overtaken = error
+            del self._lanes[lane.partition]
+        elif refused.code not in RECORD_REFUSALS or lane.in_doubt:
+            raise error
+        elif batch.count > 1:
+            self._sources |= dict.fromkeys(parts := halves(batch), self._sources.pop(batch))
+            self.replace_first(lane, parts)
+            self.end_lease()  # the intent must name the new batches
             return
-        self.refused.append(RefusedRecord(self._sources[batch], batch.first_offset, error))
+        else:
+            self.refused.append(RefusedRecord(self._sources[batch], batch.first_offset, error))
         for unsent in lane.queue:
-            source = self._release(unsent)
+            source = self._sources.pop(unsent)
             self.dropped[source] = min(self.dropped.get(source, unsent.first_offset), unsent.first_offset)
         self.drop(lane)
 
-    def _judge(self, lane: Lane[OutgoingBatch], code: int, result: Any) -> SendFailure:
-        failure = super()._judge(lane, code, result)
-        return failure._replace(may_be_appended=False, is_final=True) if code in RECORD_REFUSALS else failure
+    def _choose(self) -> dict[int, list[Lane[OutgoingBatch]]]:
+        self._room_bytes = self.pace.window_bytes - sum(flight.size_bytes for flight in self._flights)
+        return super()._choose()
 
-    def _lookup_deadline(self) -> Deadline:
-        return Deadline(min(5.0, self._deadline.timeout_s))
+    def _admits(self, batch: OutgoingBatch) -> bool:
+        has_room, self._room_bytes = self._room_bytes > 0, self._room_bytes - batch.size_bytes
+        return has_room

@@ -2,8 +2,8 @@
 
 1. logctl brokers refuse other producers while the topic has a marker (`closing.py`).
 2. Elsewhere, temporary ACLs deny the other writers (`denials.py`), as far as there are ACLs that name them.
-3. Not every producer can be denied, so the restore also looks for producers first, and writes in transactions that
-   commit only without a foreign record in between (`transaction.py`).
+3. Not every producer can be denied, so the restore also looks for producers first, and stops at the first batch that
+   would follow another producer's record (`writer.py`).
 
 A run calls `resume` if it continues a stopped run, `before_creation` if it creates the topic, `close`, `appender` for
 each partition in turn, and `open`. To save and trim the topic's records, it calls `seal` first and `close` afterwards.
@@ -37,20 +37,14 @@ from logctl.admin.restoring.denials import (
     visible_rules,
 )
 from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.restoring.left_transaction import blocked_partitions, end_left_transaction, left_transaction_error
 from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import awaited_topic
-from logctl.admin.restoring.transaction import (
-    RestoreTransaction,
-    blocked_partitions,
-    left_transaction_error,
-    may_use_transactions,
-)
 from logctl.admin.restoring.writer import PartitionAppender
 from logctl.admin.topics.seals import own_settings
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.connection.link import NotOffered
-from logctl.client.deadline import Deadline
-from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
+from logctl.client.deadline import Deadline, wait_until
 from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
 from logctl.common.advice import Command
@@ -61,8 +55,6 @@ from logctl.wire.special_timestamps import LATEST
 _WATCH_S: Final = 1.5
 """Producers that wait for a topic ask for its metadata about once a second."""
 _CLEAN_UP_S: Final = 5.0
-_WITHOUT_TRANSACTIONS: Final = ("COORDINATOR_NOT_AVAILABLE", "INVALID_TRANSACTION_TIMEOUT")
-_UNGUARDED: Final = "a producer that starts during the restore can get old records behind its own"
 
 
 class Protection(NamedTuple):
@@ -71,7 +63,6 @@ class Protection(NamedTuple):
 
     by_brokers: bool = False
     denied: Sequence[str] = ()
-    by_transactions: bool = False
     missing_right: str = ""
 
     @property
@@ -95,10 +86,6 @@ class Protection(NamedTuple):
             ]
         if seals:
             parts.append(f"while the topic's records are saved, {FAILED}")
-        aborted = "the restore then aborts its transaction, whose records only read_uncommitted consumers see"
-        parts.insert(1, aborted if self.by_transactions else f"without the use of transactions, {_UNGUARDED}")
-        if self.by_transactions:
-            parts.append(f"the transactions leave markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}")
         return "; ".join(parts)
 
 
@@ -115,9 +102,7 @@ def choose_protection(cluster: Cluster, topic: str, deadline: Deadline) -> Prote
     own = cluster.client.principal
     writers = other_writers(visible_rules(cluster, deadline), topic, own) if own else []
     denied = writers if writers and has_cluster_right(cluster, AclOperation.ALTER, deadline) else []
-    return Protection(
-        denied=denied, by_transactions=may_use_transactions(cluster, topic, deadline), missing_right=missing_right
-    )
+    return Protection(denied=denied, missing_right=missing_right)
 
 
 class RestoreGuard:
@@ -126,7 +111,6 @@ class RestoreGuard:
     def __init__(self, cluster: Cluster, topic: str, deadline: Deadline) -> None:
         self.protection = choose_protection(cluster, topic, deadline)
         self._cluster, self._name, self._deadline = cluster, topic, deadline
-        self._transaction: RestoreTransaction | None = None
         self._is_closed = self._has_denials = False
 
     @property
@@ -140,15 +124,16 @@ class RestoreGuard:
         return self._closed_settings(configs)
 
     def resume(self) -> None:
-        """End the transaction of a stopped run, for a caller that reads the topic before `close` or `seal`. Raises
-        AccessDenied if this user may not end that transaction, or could not remove that run's temporary ACLs."""
+        """Take over from a stopped run, before the topic is read. Raises AccessDenied if this user could not remove
+        that run's temporary ACLs, or may not end its transaction."""
         self._adopt()
-        if self._transaction is None:
-            self._end_left_transaction()
+        self._end_left_transaction()
 
     def give_up(self) -> None:
         """Open the topic of a stopped run. That run's transaction stays open if this user may not end it."""
         self._adopt()
+        with suppress(AccessDenied):
+            self._end_left_transaction()
         self.open()
 
     def close(self, changes: Mapping[str, str | None] | None = None) -> None:
@@ -156,7 +141,6 @@ class RestoreGuard:
         the topic's end offsets only afterwards. Raises OtherProducer if a producer is seen to write all the same."""
         cluster, deadline, topic = self._cluster, self._deadline, self._topic()
         self._deny()
-        self._take_over()
         closed = self._closed_settings(_changed(cluster, topic, changes))
         replace_settings(cluster, topic, closed, deadline)
         self._is_closed |= self.protection.by_brokers
@@ -190,7 +174,6 @@ class RestoreGuard:
             producer,
             end_offset,
             self._deadline,
-            transaction=self._transaction,
             is_closed=self.protection.by_brokers,
         )
 
@@ -202,8 +185,7 @@ class RestoreGuard:
         self._is_closed = self._has_denials = False
 
     def stopped(self, error: LogctlError) -> LogctlError:
-        """End the open transaction of a run that has failed, and return its error with the state of the topic."""
-        self._abort_transaction()
+        """Return the error of a run that has failed, with the state of the topic."""
         if self._is_closed:
             self._read_closing()
         if self.is_closed:
@@ -215,9 +197,8 @@ class RestoreGuard:
         return error
 
     def interrupted(self, *, is_unfinished: bool) -> None:
-        """End the open transaction after Ctrl-C, and warn if the topic is an unfinished restore. The settings are read
-        again, because the interrupted request may have changed them."""
-        self._abort_transaction()
+        """Warn after Ctrl-C if the topic is an unfinished restore. The settings are read again, because the interrupted
+        request may have changed them."""
         is_unfinished |= has_interim_settings(self._read_closing())
         if is_unfinished or self.is_closed:
             producers = "stays closed to producers" if self.is_closed else "its producers must stay stopped"
@@ -235,15 +216,6 @@ class RestoreGuard:
                 self._is_closed = marker_of(topic.configs) is not None
                 return topic.configs
         return {}
-
-    def end_transaction(self, deadline: Deadline) -> None:
-        """End the transaction that a failed write has left open. Raises LogctlError."""
-        if self._transaction and self._transaction.is_open:
-            self._transaction.take_over(deadline)
-
-    def _abort_transaction(self) -> None:
-        with suppress(LogctlError):
-            self.end_transaction(Deadline(_CLEAN_UP_S))
 
     def _note_marker(self) -> None:
         self._is_closed |= marker_of(self._topic().configs or {}) is not None
@@ -266,15 +238,13 @@ class RestoreGuard:
             self._has_denials = bool(self.protection.denied)
 
     def _adopt(self) -> None:
-        """Note how a stopped run has closed the topic, and end that run's transaction if this run uses transactions."""
+        """Note how a stopped run has closed the topic."""
         self._note_marker()
         self._has_denials = bool(temporary_rules_of(self._cluster, self._name, self._deadline))
         check_may_lift(self._cluster, self._name, self._deadline)
-        self._take_over()
 
     def _end_left_transaction(self) -> None:
-        """End a stopped run's transaction although this run writes without transactions. The records of that
-        transaction would otherwise count as those of another producer."""
+        """The records of a stopped run's open transaction would count as those of another producer."""
         cluster, deadline = self._cluster, self._deadline
         latest = dict.fromkeys(places_of(self._topic()), LATEST)
         stable, ends = list_offsets(cluster, latest, True, deadline), list_offsets(cluster, latest, False, deadline)
@@ -283,22 +253,13 @@ class RestoreGuard:
         deadline.pause(_WATCH_S)
         if blocked := blocked_partitions(stable, ends, list_offsets(cluster, latest, True, deadline)):
             try:
-                RestoreTransaction(cluster, self._name).take_over(deadline)
+                end_left_transaction(cluster, self._name, deadline)
             except AccessDenied as error:
                 raise left_transaction_error(blocked[0], cluster.client.principal) from error
-
-    def _take_over(self) -> None:
-        if self._transaction or not self.protection.by_transactions:
-            return
-        transaction = RestoreTransaction(self._cluster, self._name)
-        try:
-            transaction.take_over(self._deadline)
-            self._transaction = transaction
-        except LogctlError as error:
-            if not isinstance(error, AccessDenied | NotOffered) and error.kafka_name not in _WITHOUT_TRANSACTIONS:
-                raise
-            self._cluster.warn_operator(f"{error.message}; without transactions, {_UNGUARDED}")
-            self.protection = self.protection._replace(by_transactions=False)
+            wait_until(
+                lambda: list_offsets(cluster, latest, True, deadline)[blocked[0]] > stable[blocked[0]],
+                deadline.at_most(_CLEAN_UP_S),
+            )
 
 
 def _changed(cluster: Cluster, topic: Topic, changes: Mapping[str, str | None] | None) -> dict[str, str]:

@@ -1,13 +1,17 @@
 """Appends whole batches to one partition, and checks that no other producer's record comes before any of them.
 
-Outside a transaction, sequence numbers follow the offsets, and every run of a restore uses the same producer id. So the
-broker takes each record once, even if a request of a killed run arrives late or two runs overlap. Transaction markers,
-also those of refused producers, may take offsets between the batches. Batches of a few records are merged, because a
-request carries one batch.
+The backup is the restore's intent: it never changes, and a later run compares it with the partition. Sequence numbers
+follow the offsets, and every run of a restore uses the same producer id. So the broker takes each record once, even if
+a request of a killed run arrives late or two runs overlap. Transaction markers of refused producers may take offsets
+between the batches. Batches of a few records are merged, because a request carries one batch.
+
+In a topic that the brokers do not close, one batch is in flight at a time, so no more than that batch can follow
+another producer's record.
 """
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
 from collections.abc import Mapping
 from struct import Struct
@@ -15,52 +19,43 @@ from typing import Final
 
 from logctl.admin.restoring.batches import PlainBatch, built_batch
 from logctl.admin.restoring.interim import limit_of
-from logctl.admin.restoring.other_producers import OtherProducer, refuse_new_records, refuse_records
+from logctl.admin.restoring.other_producers import OtherProducer, producers_between, refuse_records
 from logctl.admin.restoring.read_back import RecordsAltered, has_other_timestamps
-from logctl.admin.restoring.transaction import RestoreTransaction
 from logctl.client.admin.transactions import producers_of
 from logctl.client.consuming.read_errors import partition_text
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline
+from logctl.client.positions import list_offsets
 from logctl.client.producing.batch_sender import (
     MAX_IN_FLIGHT,
-    SEQUENCE_MASK,
     TOO_LARGE,
     BatchAppended,
     BatchRefused,
-    BatchSender,
     EncodedBatch,
-    Lane,
 )
+from logctl.client.producing.exact_writer import CONFLICTS, ExactLane, ExactWriter
+from logctl.client.producing.intents import Intent
 from logctl.client.producing.lanes import record_bytes
-from logctl.client.producing.producer import new_producer_id
 from logctl.client.routing import Cluster, refusal
 from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors, records
 from logctl.wire.closed_topics import RESTORE_EPOCH
 from logctl.wire.primitives import ZERO_UUID
+from logctl.wire.special_timestamps import LATEST
 
 _SMALL_COUNT: Final = 16
 _SMALL_BYTES: Final = 16 << 10
 _MERGED_BYTES: Final = 256 << 10
-_LOOK_AGAIN_S: Final = 0.2
 _ATTRIBUTES: Final = Struct(">h")
 
 
-def new_producer(cluster: Cluster, deadline: Deadline) -> tuple[int, int]:
-    """Returns a producer id and its epoch."""
-    backoff = Backoff()
-    while True:
-        code, identity = new_producer_id(cluster, deadline)
-        if not code:
-            return identity
-        if deadline.expired or not errors.describe(code).retriable:
-            raise refusal("cannot get a producer id", code)
-        backoff.pause(deadline)
+class _ClosedLane(ExactLane[EncodedBatch]):
+    def condition(self, sequence: int) -> int:
+        return RESTORE_EPOCH
 
 
-class PartitionAppender(BatchSender[EncodedBatch]):
-    """`end_offset`: behind the last acknowledged batch or commit. `is_closed`: the brokers keep other producers out.
+class PartitionAppender(ExactWriter[EncodedBatch]):
+    """`end_offset`: behind the last acknowledged batch. `is_closed`: the brokers keep other producers out.
 
     `count`: the acknowledged records. `append` and `flush` raise OtherProducer. The deadline is renewed for each wait.
     """
@@ -73,19 +68,20 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         end_offset: int,
         deadline: Deadline,
         *,
-        transaction: RestoreTransaction | None = None,
         is_closed: bool = False,
     ) -> None:
-        super().__init__(cluster, deadline.timeout_s, transaction=transaction)
+        super().__init__(cluster, deadline.timeout_s, math.inf)
+        self.lease(0.0)
         self.end_offset = end_offset
-        self._transaction, self._is_closed = transaction, is_closed
+        self._BATCHES_IN_FLIGHT = MAX_IN_FLIGHT if is_closed else 1
         self._has_begun = False
         self.count = 0
         self._runs = [(0, end_offset)]
         """Index and offset of the first record of each run of consecutive offsets."""
         self._where = partition_text(place)
-        self._lane = Lane[EncodedBatch](place, cluster.topic_ids.get(place[0], ZERO_UUID), producer)
-        self._lane.sequence = end_offset & SEQUENCE_MASK
+        lane = _ClosedLane if is_closed else ExactLane[EncodedBatch]
+        self._lane = lane(place, cluster.topic_ids.get(place[0], ZERO_UUID), is_exclusive=True)
+        self._lane.continue_intent(Intent(*producer, end_offset, end_offset, 0))
         self._deadline = deadline
         self._small: list[records.NewRecord] = []
         self._small_bytes = self._small_codec = 0
@@ -113,9 +109,10 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         self._small_codec = header.compression
 
     def flush(self) -> None:
-        """Returns when all in-sync replicas have every batch, and the transaction is committed."""
+        """Returns when all in-sync replicas have every batch."""
         self._send_merged()
-        self._commit()
+        self._wait_until_queued(0)
+        self._check_timestamps()
 
     def offset_of(self, index: int) -> int:
         """Return the offset of the appended record with this index, from 0, or else the end. Call `flush` first."""
@@ -127,23 +124,19 @@ class PartitionAppender(BatchSender[EncodedBatch]):
     def _begin(self) -> None:
         lane, self._has_begun = self._lane, True
         self._deadline.renew()
-        if self._is_closed and self.end_offset:  # markers have taken offsets, but no sequence numbers
+        if self.end_offset and self._cluster.offers("DescribeProducers"):  # markers take no sequence numbers
             for state in producers_of(self._cluster, [lane.partition], self._deadline).states:
                 if (state.producer_id, state.producer_epoch) == lane.identity:
                     lane.sequence = min(lane.sequence, state.last_sequence + 1)
-        refuse_new_records(self._cluster, {lane.partition: self.end_offset}, self._deadline)
-        if self._transaction:
-            self._transaction.begin(lane.partition, self._deadline)
-            lane.identity, lane.sequence = self._transaction.identity, 0
-            self.next_transaction()
+        self._refuse_new_records()
 
-    def _commit(self) -> None:
-        self._wait_until_queued(0)
-        self._check_timestamps()
-        if self._transaction and self._has_begun:
-            place, self._has_begun = self._lane.partition, False
-            if self._transaction.commit(place, self.end_offset, self._deadline) == self.end_offset + 1:
-                self.end_offset += 1  # only the commit marker follows
+    def _refuse_new_records(self) -> None:
+        """Raise OtherProducer if the next record is not of this restore."""
+        cluster, place, deadline = self._cluster, self._lane.partition, self._deadline
+        span = self.end_offset, list_offsets(cluster, {place: LATEST}, False, deadline)[place]
+        if next(producers_between(cluster, place, span, deadline), None) == self._lane.identity[0]:
+            raise self._end_has_changed()
+        refuse_records(cluster, place, span, deadline)
 
     def _send_merged(self) -> None:
         if self._small:
@@ -151,51 +144,33 @@ class PartitionAppender(BatchSender[EncodedBatch]):
             self._small, self._small_bytes = [], 0
 
     def _send(self, batch: PlainBatch) -> None:
-        if self._transaction and self._transaction.is_due:
-            self._commit()
         if not self._has_begun:
             self._begin()
         data = bytearray(batch.data)
-        records.stamp(data, 0, 0, RESTORE_EPOCH if self._is_closed else -1)
-        attributes = batch.header.compression | (records.TRANSACTIONAL if self._transaction else 0)
-        _ATTRIBUTES.pack_into(data, records.CRC_START, attributes)
+        _ATTRIBUTES.pack_into(data, records.CRC_START, batch.header.compression)
         self.enqueue(self._lane, EncodedBatch(data, batch.header.count))
+        self._lane.announced += 1
         self._wait_until_queued(MAX_IN_FLIGHT)
 
     def _wait_until_queued(self, most_batches: int) -> None:
-        cluster, deadline = self._cluster, self._deadline
-        deadline.renew()
-        self.dispatch()
-        while len(self._lane.queue) > most_batches:
-            if deadline.expired:
-                problem = self._lane.problem if self.failing else f"the leader of {self._where} did not answer"
-                raise OperationFailed(f"{self._where} accepted no records {deadline.limit}: {problem}")
-            is_throttled = any(cluster.client.throttled_s(broker.address) for broker in cluster.brokers.values())
-            self.await_results(min(_LOOK_AGAIN_S, deadline.left_s))
-            outcomes = self.collect()
-            for outcome in outcomes:
-                if isinstance(outcome, BatchRefused):
-                    raise self._refusal(outcome)
-                self._check_offset(outcome)
-            if outcomes or is_throttled:
-                deadline.renew()
-            self.dispatch()
-
-    def _lookup_deadline(self) -> Deadline:
-        return self._deadline.at_most(5.0)
+        for result in self.results_until(lambda: len(self._lane.queue) <= most_batches, self._deadline):
+            if isinstance(result, BatchRefused):
+                raise self._refusal(result)
+            self._check_offset(result)
 
     def _check_offset(self, appended: BatchAppended[EncodedBatch]) -> None:
-        offset = self.end_offset if appended.result.error_code else appended.result.base_offset
+        offset, place = appended.result.base_offset, self._lane.partition
         if offset < self.end_offset:
             raise self._end_has_changed()
+        written, gap = f"offsets {offset} to {offset + appended.batch.count - 1}", (self.end_offset, offset)
+        if appended.skipped and self._lane.identity[0] in producers_between(self._cluster, place, gap, self._deadline):
+            raise RecordsAltered(
+                place[0], f"{self._where} has records twice: those at {written} repeat what another run has written"
+            )
         try:
-            refuse_records(self._cluster, self._lane.partition, (self.end_offset, offset), self._deadline)
+            refuse_records(self._cluster, place, gap, self._deadline)
         except OtherProducer as error:
-            effect = "restored records lie behind that producer's records"
-            if self._transaction:
-                self._transaction.abort(self._deadline)
-                effect = "the restore has aborted its transaction, whose records only read_uncommitted consumers see"
-            raise OtherProducer(f"{error.message}; {effect}", error.hint) from None
+            raise OtherProducer(f"{error.message}; the restored {written} lie behind its records", error.hint) from None
         first, first_offset = self._runs[-1]
         if offset - first_offset != self.count - first:
             self._runs.append((self.count, offset))
@@ -209,10 +184,7 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         unread, self._unread, place = self._unread, None, self._lane.partition
         if unread and has_other_timestamps(self._cluster, place, *unread, self._deadline):
             message = f"{self._where} has replaced the timestamps of restored records (message.timestamp.type)"
-            if not self._transaction:
-                raise RecordsAltered(place[0], message)
-            self._transaction.abort(self._deadline)
-            raise OperationFailed(f"{message}, so the restore has aborted its transaction")
+            raise RecordsAltered(place[0], message)
 
     def _end_has_changed(self) -> OperationFailed:
         return OperationFailed(
@@ -221,7 +193,8 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         )
 
     def _refusal(self, refused: BatchRefused[EncodedBatch]) -> LogctlError:
-        if refused.code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
+        if refused.code in CONFLICTS:
+            self._refuse_new_records()
             return self._end_has_changed()
         size_bytes = self._lane.queue[0].size_bytes
         remedies = {

@@ -18,13 +18,14 @@ from logctl.admin.restoring.interim import KEPT_SETTINGS, limit_of
 from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.read_back import SettingsWatch, check_offsets
 from logctl.admin.restoring.target import TargetRecords, awaited_topic, end_offsets, other_records, restored_resource
-from logctl.admin.restoring.writer import PartitionAppender, new_producer
+from logctl.admin.restoring.writer import PartitionAppender
 from logctl.admin.tier.restore_batches import SEGMENTS_DAMAGED, SKIP_HINT, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition
 from logctl.admin.tier.store_access import open_named_store
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import ranges
+from logctl.client.producing.exact_writer import relocating_producer
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed, StalePlan
 from logctl.tier.objects import topic_folder, topic_of_folder
@@ -217,12 +218,11 @@ class _RestoreRun:
     def _write(
         self, guard: RestoreGuard, selection: PartitionSelection, resumption: _Resumption, end_offset: int
     ) -> Generator[Event, None, PartitionAppender]:
-        """Write the rest of a partition. No checkpoint lies behind skipped records, so that each run reports them. With
-        transactions the only checkpoint is at the end, because each commit would shift the following offsets."""
+        """Write the rest of a partition. No checkpoint lies behind skipped records, so that each run reports them."""
         position, written = resumption
         checkpoint, source = RestoreCheckpoint(self._topic_id, selection), self._batches(selection)
         self._deadline.renew()
-        producer = position.producer or new_producer(self._cluster, self._deadline)
+        producer = position.producer or relocating_producer(self._cluster, self._deadline)
         if not self._skipped or not position.ranges:
             checkpoint.save(position._replace(producer=producer))
         appender, saved_bytes = guard.appender(selection.number, producer, end_offset), self._done_bytes
@@ -231,8 +231,7 @@ class _RestoreRun:
             for batch in _behind(source.of(part), written if count == position.ranges + 1 else 0):
                 appender.append(batch)
                 yield from self._progress()
-            is_due = self._done_bytes - saved_bytes >= _CHECKPOINT_BYTES and not guard.protection.by_transactions
-            if is_due or count == len(selection.ranges):
+            if self._done_bytes - saved_bytes >= _CHECKPOINT_BYTES or count == len(selection.ranges):
                 appender.flush()
                 saved_bytes = self._done_bytes
                 if not self._skipped:

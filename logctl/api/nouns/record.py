@@ -124,7 +124,7 @@ class RecordCommands(RecordIo):
             drop_header: Leave out the headers whose names match this shell pattern.
             set_header: Give each copy this header, in place of its headers of that name.
             skip_record: Continue a copy without the refused record at which it stopped.
-            allow_repeats: Use no transactions, so records may repeat after an interruption.
+            allow_repeats: Commit no intent, so records may repeat after an interruption.
             from_context: Read the source from the cluster of this context; -C selects the target's cluster.
             from_bootstrap: Read the source from the cluster at this address.
         """

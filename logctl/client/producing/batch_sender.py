@@ -12,7 +12,7 @@ sequence numbers. The response to a duplicate has the original offset. A batch i
 appended without an acknowledgement. Nothing is sent to a broker while its quota asks for a pause (KIP-219).
 
 The sender retries without a time limit. Its subclasses set that limit, and decide what follows from a refusal: the
-producer (`producer.py`), the mirror's target writer, and the restore from remote storage.
+producer (`producer.py`), and the exact writer (`exact_writer.py`).
 """
 
 from __future__ import annotations
@@ -105,13 +105,23 @@ class Lane[BatchT: SendableBatch]:
         self.failing_since_s: float | None = None
         self.problem = ""
 
+    def may_send(self) -> bool:
+        """Return whether the owner allows the next batch of the queue to be sent."""
+        return True
+
+    def stamped(self, batch: BatchT, sequence: int) -> bytearray:
+        """Return a batch of the queue as it is sent."""
+        return batch.stamp(*self.identity, sequence)
+
 
 class BatchAppended[BatchT: SendableBatch](NamedTuple):
-    """`result` is the partition's part of the Produce response; None with acks=0."""
+    """`result` is the partition's part of the Produce response; None with acks=0. `skipped`: in an exact lane, the
+    distance from the offset at which the batch was expected."""
 
     lane: Lane[BatchT]
     batch: BatchT
     result: Any
+    skipped: int = 0
 
 
 class BatchRefused[BatchT: SendableBatch](NamedTuple):
@@ -180,10 +190,6 @@ class BatchSender[BatchT: SendableBatch](ABC):
         return bool(self._flights)
 
     @property
-    def lanes_in_doubt(self) -> list[Lane[BatchT]]:
-        return [lane for lane in self.failing if lane.in_doubt]
-
-    @property
     def wait_s(self) -> float:
         """The time until `dispatch` can go on without a response."""
         return max(0.0, self._wake_at_s - time.monotonic())
@@ -193,7 +199,7 @@ class BatchSender[BatchT: SendableBatch](ABC):
         self._waiting[lane] = None
 
     def drop(self, lane: Lane[BatchT]) -> None:
-        """Forget the lane's batches. None is in flight, and none is in doubt unless the transaction is aborted."""
+        """Forget the lane's batches. None may be in flight."""
         assert not lane.pending, "the lane has requests in flight"
         lane.queue.clear()
         lane.sent = lane.in_doubt = 0
@@ -209,7 +215,11 @@ class BatchSender[BatchT: SendableBatch](ABC):
             self.enqueue(lane, batch)
 
     def reset(self) -> None:
-        """Forget all lanes, which must not be used again, and the requests in flight."""
+        """Forget all lanes, which must not be used again. The connections of requests in flight are closed, so that no
+        request waits behind them."""
+        for flight in self._flights:
+            if flight.call.link is not None and not flight.call.done:
+                flight.call.link.close()
         self._flights, self._waiting, self._refusals, self._trouble = [], {}, {}, None
         self.failing.clear()
 
@@ -245,26 +255,23 @@ class BatchSender[BatchT: SendableBatch](ABC):
 
     # -- sending -----------------------------------------------------------------------------------------------------
 
-    def dispatch(self, only: list[Lane[BatchT]] | None = None) -> None:
-        """Send the batches that may be sent now. With `only`, just those of these lanes; a lane in doubt then sends
-        only the batches in doubt."""
+    def dispatch(self) -> None:
+        """Send the batches that may be sent now."""
         self._wake_at_s = math.inf
         self._refresh_leaders()
-        while chosen := self._choose(only):
+        while chosen := self._choose():
             allowed = set(self._prepare([lane for lanes in chosen.values() for lane in lanes]))
             for node, lanes in chosen.items():
                 if lanes := [lane for lane in lanes if lane in allowed]:
                     self._submit(node, lanes)
 
-    def _choose(self, only: list[Lane[BatchT]] | None) -> dict[int, list[Lane[BatchT]]]:
+    def _choose(self) -> dict[int, list[Lane[BatchT]]]:
         """Returns the lanes of at most one request for each leader."""
         chosen: dict[int, list[Lane[BatchT]]] = {}
         if not self._waiting:
             return chosen
         now_s, room_by_node = time.monotonic(), self._room_by_node()
-        for lane in self._waiting if only is None else only:
-            if only is not None and lane.sent >= (lane.in_doubt or len(lane.queue)):
-                continue
+        for lane in self._waiting:
             node = self._leader_if_ready(lane, now_s)
             if room_by_node.get(node, 0) > 0:
                 if not self._admits(batch := lane.queue[lane.sent]):
@@ -285,6 +292,8 @@ class BatchSender[BatchT: SendableBatch](ABC):
 
     def _leader_if_ready(self, lane: Lane[BatchT], now_s: float) -> int:
         """The broker that may get the lane's next batch now, or -1."""
+        if not lane.may_send():
+            return -1
         if lane.pending:
             may_follow = lane.acknowledged_in == self._transactions and not lane.ignored
             return lane.leader if may_follow and lane.sent < self._BATCHES_IN_FLIGHT else -1
@@ -306,7 +315,7 @@ class BatchSender[BatchT: SendableBatch](ABC):
             name, number = lane.partition
             if name not in topics:
                 topics[name] = TopicProduceData(name=name, topic_id=lane.topic_id, partition_data=[])
-            topics[name].partition_data.append(PartitionProduceData(number, batch.stamp(*lane.identity, sequence)))
+            topics[name].partition_data.append(PartitionProduceData(number, lane.stamped(batch, sequence)))
             size_bytes += batch.size_bytes
             lane.next_sequence = (sequence + batch.count) & SEQUENCE_MASK
             lane.sent += 1

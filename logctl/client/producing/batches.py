@@ -9,7 +9,7 @@ SourceRun = tuple[int, int]
 
 
 class OutgoingBatch(EncodedBatch):
-    """`data` has base offset 0, consecutive offsets and the transactional bit.
+    """`data` has base offset 0 and consecutive offsets.
 
     `source_epoch` is the leader epoch of the last record on the source, and `source_checksum` the checksum of that
     record's batch there, or -1."""

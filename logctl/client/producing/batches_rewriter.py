@@ -42,7 +42,6 @@ from logctl.wire.records import (
     LENGTH_PREFIX_BYTES,
     LOG_APPEND_TIME,
     MAGIC,
-    TRANSACTIONAL,
     BatchHeader,
     InvalidRecord,
     read_header,
@@ -284,4 +283,4 @@ def _append(rewrite: PartitionRewrite, records: EncodedRecords, codec: int) -> N
 
 def _write_header(data: bytearray, codec: int, count: int, base_timestamp_ms: int, max_timestamp_ms: int) -> None:
     length, times = len(data) - LENGTH_PREFIX_BYTES, (base_timestamp_ms, max_timestamp_ms)
-    HEADER.pack_into(data, 0, 0, length, -1, MAGIC, 0, codec | TRANSACTIONAL, count - 1, *times, -1, -1, -1, count)
+    HEADER.pack_into(data, 0, 0, length, -1, MAGIC, 0, codec, count - 1, *times, -1, -1, -1, count)

@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
-from logctl.client.producing.batch_sender import Lane
+from logctl.client.producing.batch_sender import EncodedBatch, Lane
 from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import Headers, RecordFields, build_batch
 
@@ -67,6 +67,18 @@ def record_bytes(record: RecordFields) -> int:
     if headers:
         size += sum(len(name) + len(text or b"") + 6 for name, text in headers)
     return size
+
+
+def encoded_batches(
+    records: Sequence[RecordFields], full_bytes: int, *, transactional: bool = False
+) -> Iterator[EncodedBatch]:
+    """Yield the records as batches, each of which ends when it has reached this size."""
+    start = size_bytes = 0
+    for end, record in enumerate(records, 1):
+        size_bytes += record_bytes(record)
+        if size_bytes >= full_bytes or end == len(records):
+            yield EncodedBatch(build_batch(records[start:end], transactional=transactional), end - start)
+            start, size_bytes = end, 0
 
 
 RunRow = tuple[int, bytes | None, bytes | None, int | None]

@@ -408,10 +408,10 @@ class Producer(BatchSender[Batch]):
     def _settle(self) -> None:
         for outcome in self.collect():
             if isinstance(outcome, BatchAppended):
-                self._count_acknowledged(*outcome)
+                self._count_acknowledged(outcome.lane, outcome.batch, outcome.result)
             else:
                 self.replace_first(outcome.lane, self._remainder(outcome))
-        for lane in self.lanes_in_doubt:
+        for lane in [lane for lane in self.failing if lane.in_doubt]:
             if lane.identity[0] < 0:
                 self._count_unknown(lane)
                 hint = "use --acks all, without --no-idempotent: an idempotent producer can retry safely"

@@ -50,7 +50,6 @@ _PERHAPS_APPLIED: Final = frozenset(
     (errors.NOT_COORDINATOR, errors.COORDINATOR_NOT_AVAILABLE, errors.REQUEST_TIMED_OUT, errors.UNKNOWN_SERVER_ERROR)
 )
 """A coordinator also answers these when it has appended the change to its log, and could not await the replicas."""
-_OF_ONE_PARTITION: Final = frozenset((errors.TOPIC_AUTHORIZATION_FAILED, errors.UNKNOWN_TOPIC_OR_PARTITION))
 
 
 class MaxVersions(NamedTuple):
@@ -96,21 +95,6 @@ class TransactionRequests:
     def add_partitions(self, identity: Identity, topic: str, numbers: list[int], deadline: Deadline) -> None:
         request = AddPartitionsToTxnRequest([], self._id, *identity, [AddPartitionsToTxnTopic(topic, numbers)])
         self._ask(request, _LAST_ADD_PARTITIONS_OF_CLIENTS, deadline, _add_partitions_codes, f"topic {topic}")
-
-    def add_partitions_or_none(
-        self, identity: Identity, partitions: Iterable[TopicPartition], deadline: Deadline
-    ) -> dict[TopicPartition, int]:
-        """Add partitions of several topics. Returns the error codes of the partitions that do not exist or must not be
-        written; no partition was added then."""
-        topics = [AddPartitionsToTxnTopic(topic, numbers) for topic, numbers in by_topic(partitions).items()]
-        request = AddPartitionsToTxnRequest([], self._id, *identity, topics)
-        response = self._ask(request, _LAST_ADD_PARTITIONS_OF_CLIENTS, deadline, _codes_of_whole_request)
-        return {
-            (topic.name, result.partition_index): result.partition_error_code
-            for topic in response.results_by_topic_v3_and_below
-            for result in topic.results_by_partition
-            if result.partition_error_code in _OF_ONE_PARTITION
-        }
 
     def add_group(self, identity: Identity, group_id: str, deadline: Deadline) -> None:
         self._ask(AddOffsetsToTxnRequest(self._id, *identity, group_id), None, deadline, subject=f"group {group_id}")
@@ -223,11 +207,6 @@ def _decisive(codes: Iterable[int]) -> int:
 def _add_partitions_codes(response: AddPartitionsToTxnResponse) -> Iterable[int]:
     topics = response.results_by_topic_v3_and_below
     return (result.partition_error_code for topic in topics for result in topic.results_by_partition)
-
-
-def _codes_of_whole_request(response: AddPartitionsToTxnResponse) -> Iterable[int]:
-    codes = set(_add_partitions_codes(response))
-    return () if codes & _OF_ONE_PARTITION else codes
 
 
 def _offset_commit_codes(response: TxnOffsetCommitResponse) -> Iterable[int]:

@@ -46,6 +46,7 @@ PLUGIN = Plugin(
     consequences={
         **dict.fromkeys(("log", "definition"), ".mirror.admin.trimmed_copies"),
         **dict.fromkeys(("erasure", "tombstones"), ".mirror.admin.erased_keys"),
+        "copy": ".mirror.admin.redriven_letters",
     },
     backlog_filter=".mirror.admin.health",
     group_prefix="logctl-mirror.",

@@ -20,12 +20,13 @@ from support.dashboard import dashboard
 from support.shared.record_copies import Stored, numbered, read, write
 
 from logctl import api
-from logctl.admin.copying import consequences, run
+from logctl.admin.copying import consequences, intent, run
 from logctl.admin.health.causes.model import set_aside_remedy
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.privacy import published
 from logctl.admin.records import key_placement
-from logctl.client.deadline import now_ms
+from logctl.client.connection.client import Client
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producing import transactions
 from logctl.client.producing.transaction_requests import VERSION_1
 from logctl.common.errors import LogctlError
@@ -79,18 +80,25 @@ def site(node, tmp_path, monkeypatch):
     for kind in ("config", "state", "cache"):
         monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
     monkeypatch.setattr(consequences, "_READ_S", 60)
+    monkeypatch.setattr(intent, "LEASE_S", 0.0)
     monkeypatch.setattr(key_placement, "_SAMPLE_S", 60)
     return Site(node.address)
 
 
 @pytest.fixture
 def before_second_commit(monkeypatch):
-    """Make copies commit after each chunk, and call a function before the second commit."""
+    """Make copies commit after each chunk, and call a function before the second chunk is announced."""
 
     def install(function):
-        store, calls = run._CopyRun._store, itertools.count(1)
+        announce, calls = run.CopyWriter.announce, itertools.count(1)
+
+        def announcing(writer):
+            if writer._next and next(calls) == 2:
+                function()
+            announce(writer)
+
         monkeypatch.setattr(run, "_COMMIT_S", 0)
-        monkeypatch.setattr(run._CopyRun, "_store", lambda *given: (next(calls) == 2 and function(), store(*given)))
+        monkeypatch.setattr(run.CopyWriter, "announce", announcing)
 
     return install
 
@@ -184,6 +192,60 @@ def test_refusals_in_several_partitions_with_the_older_transaction_protocol(site
     site(line := f"record copy {source} {target} --rate 400 --allow copies-expire,records-refused -y", 1)
     site(f"{line} --timestamps now")
     assert site.values(target) == list(range(200))
+
+
+def interrupted_spread(site, monkeypatch, partitions, home):
+    """Interrupt a copy to other partitions when only some of them have its one round. Return both topics."""
+    records = [Stored(number % 2, b"%d" % number, b"%d" % number) for number in range(2 * partitions + 20)]
+    source, target = site.topic(records, 2), site.topic(partitions=partitions)
+    with monkeypatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(home))
+        patch.setattr(run.CopyWriter, "_REQUEST_BYTES", 1)
+        patch.setattr(run.CopyWriter, "_on_appended", lambda *_: press_ctrl_c())
+        patch.setattr(intent, "_PAGE_CHARACTERS", 100)
+        site(f"record copy {source} {target} -y", 130)
+    assert 0 < len(site.read(target)) < len(records)
+    return source, target
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("machine", ["state", "other"])
+def test_any_machine_finishes_the_round_of_an_interrupted_copy(site, monkeypatch, tmp_path, machine):
+    source, target = interrupted_spread(site, monkeypatch, 12, tmp_path / machine)
+    groups = site("group list logctl-copy-run-intent-*").out
+    for _ in range(2):
+        site(f"record copy {source} {target} -y")
+        assert site.values(target) == site.values(source)
+    assert len(site("group list logctl-copy-run-intent-*").out) < len(groups)
+
+
+@pytest.mark.smoke
+def test_a_batch_that_arrives_after_the_next_run_has_searched_is_not_sent_again(site, monkeypatch):
+    source, target, submit, held = site.topic(numbered(20)), site.topic(partitions=2), Client.submit, []
+
+    def delay(client, address, request, *more):
+        if type(request).__name__ == "ProduceRequest" and len(held) < 2:
+            held.append(request)
+            if len(held) == 1:
+                press_ctrl_c()
+            held[0].topic_data[0].partition_data.pop()
+            client.wait([submit(client, address, held[0])], Deadline(60))
+        return submit(client, address, request, *more)
+
+    monkeypatch.setattr(Client, "submit", delay)
+    site(line := f"record copy {source} {target} -y", 130)
+    assert "duplicates" not in site(line).err
+    assert (len(held), site.values(target)) == (2, list(range(20)))
+
+
+def test_another_copy_waits_until_an_interrupted_round_is_finished_or_forgotten(site, monkeypatch, tmp_path):
+    source, target = interrupted_spread(site, monkeypatch, 12, tmp_path / "other")
+    line, count = f"record copy {source} {target} --grep 1 --allow records-repeated -y", len(site.read(target))
+    refusal = site(line, 5).err
+    assert len(site.read(target)) == count
+    site(re.search(r"`logctl (group delete [^`]+)`", refusal)[1] + " -y")
+    site(line)
+    assert len(site.read(target)) > count
 
 
 def letter(value, prefix, topic, partition=b"1", earlier=()):

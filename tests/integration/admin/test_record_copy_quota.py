@@ -13,17 +13,16 @@ QUOTA_BYTES = 100 << 10
 
 
 @pytest.mark.parametrize("partitions", [1, 2])
-def test_a_transaction_has_the_records_of_a_few_seconds(partitions, tmp_path, monkeypatch):
+def test_a_round_has_the_records_of_a_few_seconds(partitions, tmp_path, monkeypatch):
     """The quota's window is shortened to two seconds, so that few records exceed it."""
     for kind in ("config", "state", "cache"):
         monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
     records = [Stored(0, b"%d" % number, os.urandom(1000), timestamp=1 + number) for number in range(700)]
     counts, commit = [], run._CopyRun._commit
 
-    def counted_commit(self, writer):
-        writer.flush()
-        counts.append(writer.count)
-        return commit(self, writer)
+    def counted_commit(self):
+        commit(self)
+        counts.append(self._writer.count - sum(counts))
 
     monkeypatch.setattr(run._CopyRun, "_commit", counted_commit)
     with running_node(tmp_path / "node", {"quota.window.num": "2"}) as node:

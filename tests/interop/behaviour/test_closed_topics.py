@@ -19,11 +19,11 @@ from logctl.admin.restoring.batches import built_batch
 from logctl.admin.restoring.closing import await_last_records, shut_out_producers
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.other_producers import OtherProducer
-from logctl.admin.restoring.writer import new_producer
 from logctl.admin.topics import changes
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.producing.exact_writer import new_producer
 from logctl.client.producing.producer import _NOT_APPENDED
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed
@@ -90,27 +90,14 @@ def test_an_idempotent_producer_waits_for_the_restore_and_stays_in_order(target)
 
 
 @only(APACHE)
-def test_records_behind_a_foreign_record_are_never_committed(target):
+def test_the_restore_stops_one_batch_behind_a_foreign_record_and_names_its_offsets(target):
     appender = target.appender(target.guard())
     appender.append(old_batch())
+    appender.flush()
     target.write(b"new")
-    appender.append(old_batch())
-    with pytest.raises(OtherProducer):
-        appender.flush()
-    target.guard()
-    assert target.values() == [b"new"]
-
-
-@only(APACHE)
-@pytest.mark.parametrize("is_disturbed", [False, True])
-def test_the_next_run_commits_the_transaction_of_a_killed_run_unless_disturbed(target, is_disturbed):
-    appender = target.appender(target.guard())
-    appender.append(old_batch())
-    appender._wait_until_queued(0)
-    if is_disturbed:
-        target.write(b"new")
-    target.guard()
-    assert target.values() == ([b"new"] if is_disturbed else OLD)
+    with pytest.raises(OtherProducer, match="offsets 21 to 40"):
+        list(map(appender.append, [old_batch()] * 9))
+    assert target.values() == [*OLD, b"new", *OLD]
 
 
 @ONE_NODE

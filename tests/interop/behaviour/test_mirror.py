@@ -136,7 +136,6 @@ def test_share_and_streams_groups_continue_on_the_target_without_the_source(
     store_groups(target, name, topic, records)
     warnings = logctl("mirror", "failover", name, "--source-lost", "-y", "--timeout", "2m").err
     assert "up to 2 records" in warnings
-    assert "share.isolation.level=read_committed" in warnings
     assert take_shared(target.address, workers, topic, 4) == JOBS
     with streams_member(target.address, application, topic) as ready:
         wait_until(ready, "the member to get its tasks")

@@ -54,8 +54,7 @@ def test_a_copy_that_is_killed_and_interrupted_delivers_each_record_once(logctl,
     assert signalled(words, "batches acknowledged", 2, signal.SIGINT) == 130
     assert not re.search(r"logctl-copy-.*Ongoing", logctl("txn", "list").out)
     logctl("audit", "resume", "last", "-y")
-    assert read(cluster.bootstrap, target) == expected
-    assert len(read(cluster.bootstrap, target, "read_uncommitted")) > len(expected)
+    assert read(cluster.bootstrap, target, "read_uncommitted") == expected
 
 
 @pytest.mark.parametrize("partitions", [1, 3])
@@ -70,6 +69,6 @@ def test_a_refused_record_is_named_and_the_hint_leaves_it_out(logctl, cluster, t
     for _ in range(2):
         refusal = logctl("record", "copy", source, target, "--allow", "records-refused", "-y", code=1).err
         assert "partition 0, offset 20" in refusal
-        assert values() == list(range(20))
+        assert values()[: 40 if partitions == 1 else 20] == list(range(20))  # other partitions take later records
     logctl("record", "copy", source, target, "-y", *re.search(r"--skip-record [\d:]+", refusal)[0].split())
     assert values() == list(range(40))

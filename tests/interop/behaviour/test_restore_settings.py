@@ -1,6 +1,5 @@
 """A restore sets only what its records need, notices other clients' changes, and can be finished on any machine."""
 
-import re
 import shlex
 from contextlib import closing, contextmanager
 from unittest.mock import patch
@@ -167,13 +166,9 @@ def test_replaced_timestamps_fail_the_restore(site, cluster):
         error = site(site.restore, 1).err
     assert "has replaced the timestamps" in error
     assert "from CreateTime to LogAppendTime" in error
-    if cluster.name == OURS:
-        written = len(site.state()[1][1])
-        site("topic delete @ -y")
-        site(site.restore)
-    else:
-        [written] = re.findall(r"partition 1 of topic \S+ keeps (\d+) aborted record", site(site.restore).err)
-    assert int(written) <= MAX_IN_FLIGHT + 1
+    assert len(site.state()[1][1]) <= (MAX_IN_FLIGHT + 1 if cluster.name == OURS else 1)
+    site("topic delete @ -y")
+    site(site.restore)
     assert site.state() == site.saved
 
 

@@ -91,7 +91,6 @@ class DrivenCopier:
         self.client: FaultyClient = target.client
         self.copier = Copier(source, target, name, transactional_id(name, 0), limits)
         self.max_batch_bytes = 1 << 20
-        self.commits_each_step = False
         self.losses: list[CopierLost] = []
         self._needs_start = True
 
@@ -109,8 +108,6 @@ class DrivenCopier:
                 self.copier.start({(self.name, number): topic for number in range(topic.partitions)})
                 self._needs_start = False
             self.copier.run_once(0.01)
-            if self.commits_each_step:
-                self.copier.finish()
         except CopierLost as lost:
             self.losses.append(lost)
             self._needs_start = True
@@ -138,12 +135,6 @@ class DrivenCopier:
     def source_offset(self, partition: TopicPartition) -> int:
         progress = self.copier.progress().partitions.get(partition)
         return -1 if progress is None or progress.position is None else progress.position.source_offset
-
-    def offsets_acknowledged(self, number: int) -> list[int]:
-        """The base offsets of the batches that a partition has appended."""
-        responses = [call.response for call in self.client.calls if call.response and writes_to(call, self.name)]
-        results = [result for response in responses for result in response.responses[0].partition_responses]
-        return [result.base_offset for result in results if result.index == number and not result.error_code]
 
     def stop(self, number: int = 0) -> PartitionStop | None:
         progress = self.copier.progress().partitions.get((self.name, number))

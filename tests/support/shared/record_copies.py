@@ -9,7 +9,6 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, To
 
 _RUN = "logctl.admin.copying.run"
 MOMENTS = {
-    "batches in flight": (f"{_RUN}:CopyWriter", "flush"),
     "batches acknowledged": (f"{_RUN}:_CopyRun", "_store"),
     "offsets sent": (f"{_RUN}:TransactionalProducer", "commit"),
     "committed": (_RUN, "save_progress"),
@@ -31,7 +30,7 @@ def signalled(*arguments):
 
 setattr(owner, name, signalled)
 signal.signal(signal.SIGINT, signal.default_int_handler)
-sys.modules["logctl.admin.copying.run"]._COMMIT_S = 0
+sys.modules["logctl.admin.copying.run"]._COMMIT_S = sys.modules["logctl.admin.copying.intent"].LEASE_S = 0
 sys.exit(main(words))
 """
 

@@ -15,8 +15,9 @@ from logctl.admin.restoring.interim import is_compacting
 from logctl.admin.restoring.other_producers import batches_between
 from logctl.admin.restoring.read_back import SettingsWatch
 from logctl.admin.restoring.target import TargetRecords, other_records
-from logctl.admin.restoring.writer import PartitionAppender, new_producer
+from logctl.admin.restoring.writer import PartitionAppender
 from logctl.client.positions import list_offsets
+from logctl.client.producing.exact_writer import relocating_producer
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.admin.restore_target import RestoreNote, partition_ranges, used_topic
@@ -76,7 +77,8 @@ class TopicCopy:
             compared[number] = yield from self._compare(number)
             self._warn_of_aborted(number, compared[number].count)
         keep_going(self._session)
-        producer_id, epoch = note.fields.get("producer") or new_producer(self._cluster, self._deadline)
+        known = next(filter(None, (present.producer for present in compared.values())), None)
+        producer_id, epoch = note.fields.get("producer") or known or relocating_producer(self._cluster, self._deadline)
         note.save(producer=(producer_id, epoch))
         self._done_bytes, partitions = 0, []
         for number, present in compared.items():

@@ -325,7 +325,6 @@ class _TopicRestore:
     def _suspend_compaction(self, topic: Topic) -> None:
         """Admit records without a key. The preview has read only the first batch of each partition."""
         self._watch = None
-        self._guard.end_transaction(self._deadline)
         self._extend_interim(topic, lacks_keys=True)
         self._close(topic)
         self._session.front_end.note(

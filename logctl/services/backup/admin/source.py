@@ -35,6 +35,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
+from logctl.client.service_records import is_query_outbox
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
@@ -73,7 +74,7 @@ class BackupSource:
         self.cluster_id = snapshot.cluster_id or ""
         is_internal = {name: topic.internal for name, topic in snapshot.topics.items()}
         allowed = savable(self._cluster, is_internal, patterns, self._deadline)
-        self.names = sorted({*snapshot.failures, *allowed})
+        self.names = sorted(name for name in {*snapshot.failures, *allowed} if not is_query_outbox(name))
         chosen = [name for name in self.names if not patterns or matches(name, patterns)]
         for name in (name for name in patterns if not is_pattern(name) and name not in chosen):
             self.give_up(name, "the topic does not exist, is internal, or is hidden from this user")

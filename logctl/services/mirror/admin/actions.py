@@ -41,6 +41,7 @@ from logctl.services.mirror.model.control import ControlReader, ControlWriter, M
 from logctl.services.mirror.model.group_rules import GroupTranslation, share_groups_of
 from logctl.services.mirror.model.group_sync import commit_groups, plan_groups
 from logctl.services.mirror.model.names import check_mirror_name
+from logctl.services.mirror.model.settlement import settle_positions
 
 _INSTANCE_EXIT_S: Final = 5.0
 _PROPAGATION_S: Final = 10.0
@@ -71,6 +72,7 @@ def _stopping(session: Session, arguments: StopArguments, quiet_s: float | None)
         settle(None)
         writer.write_phase(MirrorPhase(now_ms(), is_source_lost=True), deadline)
         fence_slots(target, name, deadline)
+        settle_positions(target, mirror.definition, deadline)
     else:
         reading = source_for_failover(session, mirror.definition, source_name)
         source, catch_up, closed = reading.cluster, CatchUp(reading, session, mirror), arguments.get("closed", [])
@@ -83,6 +85,7 @@ def _stopping(session: Session, arguments: StopArguments, quiet_s: float | None)
         try:
             seal_topics(source, closed, "failover", deadline)
             fence_slots(target, name, deadline)
+            settle_positions(target, mirror.definition, deadline)
             if (state := catch_up.check(deadline, is_fenced=True)).pending:
                 raise catch_up.refusal(state.pending, state.hint)
             refuse_groups(name, plan_groups(source, target, mirror.definition, deadline, settled=True))

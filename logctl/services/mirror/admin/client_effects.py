@@ -1,9 +1,9 @@
-"""What a mirror's markers and aborted records do to other clients of the target: `mirror verify` and `mirror failover`.
+"""How the markers in a copy change other clients' searches by time: `mirror verify` and `mirror failover`.
 
 Theory of operation
 -------------------
-Both lie in the gaps that the offset map leaves on the target. A commit leaves one offset, so only longer gaps are
-fetched, and their aborted records are counted by the batch headers.
+Releases up to 0.8.0 wrote copies in transactions. Their markers lie in the gaps that the offset map leaves on the
+target, and bear the time of the copy.
 
 A search by time lands early where the target answers with an offset in a gap, and the source with a later record. Both
 answers grow with the time. Between two times, the difference is therefore at most the source's later answer minus the
@@ -22,9 +22,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.records.sample import Span, glance
 from logctl.client.admin.partition_offsets import spots_at
-from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
 from logctl.common.advice import Command
@@ -37,19 +35,12 @@ from logctl.wire.primitives import ZERO_UUID
 
 _ROUNDS: Final = 16
 _TOPICS_NAMED: Final = 5
-_CLOSE_WARNING: Final = warning(
-    "close-skips-records",
-    f"the copies contain transaction markers, so {SKIP_AT_CLOSE}",
-    SKIP_REMEDY,
-)
 
 
 def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the effects on the clients that a failover sends to the target."""
     for step in plan.steps:
         if step.action == "mirror.move_groups":
-            if step.arguments["groups"]:
-                yield _CLOSE_WARNING
             definition = read_mirror(session.cluster, step.arguments["mirror"], session.deadline).definition
             is_lost = step.arguments["source_lost"]
             source = None if is_lost else kept_source(session, definition, step.arguments["source"]).cluster
@@ -69,10 +60,9 @@ def client_effects(
         return
     try:
         copies = _Copies(target, definition, topics, deadline)
-        yield from _aborted_effect(copies, deadline.at_most(deadline.left_s / 2))
         yield from _time_effect(copies, source, deadline)
     except LogctlError as error:
-        yield unknown(f"the effect of the mirror's transactions on other clients is unknown: {error.message}")
+        yield unknown(f"the copies' searches by time were not compared with the source's: {error.message}")
 
 
 class _Copy(NamedTuple):
@@ -127,54 +117,6 @@ def _by_size(counts: Mapping[str, int]) -> dict[str, int]:
 
 def _topics_text(topics: Collection[str]) -> str:
     return f"topic{'s' * (len(topics) > 1)} {join_names(topics, _TOPICS_NAMED)}"
-
-
-# -- aborted records ---------------------------------------------------------------------------------------------------
-
-
-def _aborted_effect(copies: _Copies, deadline: Deadline) -> Iterator[Consequence]:
-    counts, is_complete = _count_aborted(copies, deadline)
-    advice = "set isolation.level=read_committed in every consumer; Java's default is read_uncommitted"
-    if counts:
-        amount = f"{'' if is_complete else 'at least '}{counted(sum(counts.values()), 'aborted record')}"
-        message = (
-            f"the target has {amount} in {_topics_text(counts)}, which read_uncommitted consumers read as duplicates"
-        )
-        yield warning("aborted-records", message, advice, topics=counts, is_complete=is_complete)
-    elif not is_complete:
-        yield unknown(f"not all copies were checked for aborted records in the time allowed; {advice}")
-
-
-def _count_aborted(copies: _Copies, deadline: Deadline) -> tuple[dict[str, int], bool]:
-    """Return the number of aborted records by topic, and whether every gap was read before the deadline."""
-    counts: dict[str, int] = {}
-    gaps = {partition: copies.gaps(copy) for partition, copy in copies.partitions.items()}
-    while gaps and not deadline.expired:
-        spans = {}
-        for partition, remaining in gaps.items():
-            for first, end in remaining:
-                if deadline.expired:
-                    return _by_size(counts), False
-                if (end := min(end, copies.partitions[partition].held.end)) - first > 1:
-                    spans[partition] = first, end
-                    break
-        gaps = {partition: gaps[partition] for partition in spans}
-        reader = SpanReader(copies.target, fetch_options(committed=True, count=1), deadline.timeout_s)
-        reader.add(spans)
-        for portion in (event for event in reader.events() if isinstance(event, Portion)):
-            topic = portion.partition[0]
-            for _, header, is_committed in portion.walked:
-                if is_committed or header.base_offset >= portion.until:  # the rest is not the mirror's
-                    reader.drop([portion.partition])
-                    break
-                if header.count and not header.is_control:
-                    counts[topic] = counts.get(topic, 0) + header.count
-            if deadline.expired:
-                return _by_size(counts), False
-    return _by_size(counts), not gaps
-
-
-# -- searches by time --------------------------------------------------------------------------------------------------
 
 
 class _Answers(NamedTuple):

@@ -17,7 +17,6 @@ from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.groups import serves_groups
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.advice import Command
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.groups import by_group
 from logctl.services.mirror.admin.held_back import planned_operations
@@ -179,15 +178,3 @@ def share_warnings(
                     group=group,
                 )
             )
-    configured = {group for group, values in settings.items() if any(name.startswith("share.") for name in values)}
-    groups = configured.union(shares)
-    if uncommitted := {group for group in groups if settings[group].get("share.isolation.level") != "read_committed"}:
-        yield (
-            warning(
-                "share-reads-aborted",
-                f"share {named_groups(uncommitted)} would also get the mirror's aborted attempts on the target "
-                "cluster; prevent that with "
-                f"{Command('config set --group GROUP share.isolation.level=read_committed')}",
-                groups=sorted(uncommitted),
-            )
-        )

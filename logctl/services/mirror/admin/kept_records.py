@@ -23,7 +23,7 @@ from logctl.services.mirror.model.control_json import stop_from_json
 from logctl.services.mirror.model.group_records import GroupPartition, GroupRecord, group_records
 from logctl.services.mirror.model.group_rules import GroupTranslation, GroupVerdict
 from logctl.services.mirror.model.group_sync import plan_groups
-from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.positions import read_positions, read_stored
 from logctl.services.mirror.model.progress import StopCause, UnmatchedRecords
 
 
@@ -31,11 +31,12 @@ def resume_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield each group that has not read the records which the plan keeps."""
     for arguments in (step.arguments for step in plan.steps if step.action == "mirror.resume"):
         kept = {}
-        positions = read_positions(session.cluster, arguments["mirror"], session.deadline)
+        stored = read_stored(session.cluster, arguments["mirror"], session.deadline)
         for topic, number, fields in arguments["stops"]:
-            stop, position = stop_from_json(fields), positions.get((topic, number))
+            stop, entry = stop_from_json(fields), stored.get((topic, number))
             if stop.cause is StopCause.FOREIGN_RECORDS and stop.resumed is not None:
-                kept[topic, number] = _from_offset(stop.resumed.target_only, position.target_offset if position else 0)
+                first = min([entry.position.target_offset, *(gap.first for gap in entry.gaps)]) if entry else 0
+                kept[topic, number] = _from_offset(stop.resumed.target_only, first)
         yield from _passing_groups(session, None, arguments["mirror"], kept, is_failover=False)
 
 

@@ -102,7 +102,7 @@ def _held(session: Session, topics: list[str]) -> dict[TopicPartition, Range]:
 
 
 def released_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield what the brokers delete once the copies have their real retention, and that other records stay longer."""
+    """Yield what the brokers delete once the copies have their real retention."""
     retentions_ms = {
         resource.name: int(after["configs"][RETENTION_MS])
         for resource, before, after in plan.changes
@@ -127,14 +127,13 @@ def released_retention_consequences(plan: Plan, session: Session) -> Iterator[Co
     firsts = {key: search.offset for key, search in searches.items()}
     # ListOffsets has skipped the records without a timestamp, which have not expired.
     find_expired(session.cluster, searches, time_ms, session.deadline.at_most(session.deadline.left_s / 6))
-    ends = {key: search.limit if search.kept_ms is None else search.offset for key, search in searches.items()}
+    ends = {
+        key: search.offset if search.is_done and not search.error else search.limit for key, search in searches.items()
+    }
     spans = {key: (firsts[key], end) for key, end in ends.items() if firsts[key] < end}
     if spans:
         yield _expiry(session, spans, is_compared=starts is not None)
-    message = (
-        f"the target's brokers apply {RETENTION_MS} to {counted(len(retentions_ms), 'topic')} from now on; they count "
-        "most records' age from the time of the copy, so copied records can stay longer than on the source"
-    )
+    message = f"the target's brokers apply {RETENTION_MS} to {counted(len(retentions_ms), 'topic')} from now on"
     yield note("retention-released", message, topics=sorted(retentions_ms))
 
 

@@ -62,8 +62,7 @@ def _of_moved(names: list[str], definition: MirrorDefinition, *, is_source_lost:
     yield warning(
         "streams-local-state",
         f"{subject}: the local state holds offsets of the source cluster, and can give wrong results on the target",
-        "delete STATE.DIR/APPLICATION on every instance before it starts there; without exactly_once_v2, also set "
-        "isolation.level=read_committed",
+        "delete STATE.DIR/APPLICATION on every instance before it starts there",
         applications=names,
     )
     if definition.has_prefix:

@@ -6,9 +6,10 @@ The mirror remembers the values that it left on a copy. Another value was set by
 removed from the topic or `mirror resume --follow` names it. Of a copy without that memory no value counts as the
 operator's; that loses nothing, because a change that would delete records waits in either case.
 
-Transaction markers bear the time of the copy, so a broker would apply retention.ms wrongly. The topic therefore has
-HELD_RETENTION, and the mirror applies the real value, which it holds back with the timestamp settings. HELD_RETENTION
-is neither -1 nor the largest number, so that an operator's unlimited retention is a change that the mirror sees.
+A broker deletes whole segments, and a copy's segments end elsewhere than the source's. So it would delete old records
+that the source keeps beside newer ones. The topic therefore has HELD_RETENTION, and the mirror applies the real value,
+which it holds back with the timestamp settings. HELD_RETENTION is neither -1 nor the largest number, so that an
+operator's unlimited retention is a change that the mirror sees.
 """
 
 from __future__ import annotations

@@ -1,11 +1,13 @@
 """Finds the records at the start of a copy that are older than a time.
 
-A record has the earlier of two times: its own timestamp, if it has one, and that of its transaction's marker, which is
-the time of the copy. So a record that is dated in the future does not keep all later records. A batch expires
-as a whole, with its latest record.
+A batch expires as a whole, with its latest record. One that is dated in the future expires with the next batch that
+has a past time. A record without a timestamp ends the search, because its age counts from the time of the copy. In
+copies of release 0.8.0, the marker of a batch's transaction bears that time, and serves both cases.
 
 ListOffsets counts markers, and skips records without a timestamp. The search therefore begins at the last marker before
-that answer: everything before an expired marker has expired.
+that answer: everything before an expired marker has expired. Without markers it reads all expired records, unless they
+are very many. Then it begins at the last expired batch, and earlier records without a timestamp expire with that batch,
+as they do in a broker's segment.
 """
 
 from __future__ import annotations
@@ -26,12 +28,14 @@ from logctl.wire.records import BatchHeader, has_undated_record
 _FETCH: Final = fetch_options(committed=True, count=1)._replace(max_wait_ms=100)
 _LOOK_BACKS: Final = (256, 4_096, 65_536)
 """How many offsets are read to find a marker. Without a marker there, the search begins at its first offset."""
+_MOST_READ_OFFSETS: Final = 65_536
 
 
 @dataclass
 class ExpirySearch:
     """The search in one partition, for records before `cutoff_ms`. All records before `offset` are that old; `offset`
-    grows up to `limit`. `end` is the last stable offset. `kept_ms`: the time of the first kept batch."""
+    grows up to `limit`. `end` is the last stable offset. `kept_ms`: the time of the first kept batch.
+    `awaits_time`: the batch at `offset` has no time of its own that can be used."""
 
     offset: int
     limit: int
@@ -39,35 +43,41 @@ class ExpirySearch:
     cutoff_ms: int
     kept_ms: int | None = None
     error: LogctlError | None = None
-    _awaits_marker: bool = False
+    awaits_time: bool = False
     _stamped_ms: int | None = None
+    _is_undated: bool = False
 
     @property
     def is_done(self) -> bool:
-        return self.offset >= self.limit or self.kept_ms is not None or self.error is not None
+        return self.offset >= self.limit or self._is_undated or self.kept_ms is not None or self.error is not None
 
     def take(self, batches: Iterable[WalkedBatch], time_ms: int) -> None:
         """Go on over the next batches."""
         for batch, header, is_read in batches:
             if self.is_done:
                 return
-            if self._awaits_marker and not header.is_control:
-                continue
-            time_of_batch_ms, is_dated = header.max_timestamp, min(header.base_timestamp, header.max_timestamp) >= 0
+            time_of_batch_ms, is_dated = header.max_timestamp, _is_dated(header)
             if is_dated and is_read and time_of_batch_ms < self.cutoff_ms:
                 is_dated = not _may_hide_undated_record(batch, header)
-            if self._awaits_marker and time_of_batch_ms >= self.cutoff_ms:
-                self.kept_ms = min(time_of_batch_ms, self._stamped_ms or time_of_batch_ms)
-            elif not is_read or (is_dated and time_of_batch_ms < self.cutoff_ms):
-                self.pass_batch(header)
-            elif is_dated and time_of_batch_ms <= time_ms and not header.is_transactional:
-                self.kept_ms = time_of_batch_ms  # the next marker may be far away
-            else:
-                self._awaits_marker, self._stamped_ms = True, time_of_batch_ms if is_dated else None
+            has_time = header.is_control or (is_dated and time_of_batch_ms <= time_ms and not header.is_transactional)
+            if is_read and not is_dated and not header.is_transactional:
+                self.awaits_time = self._is_undated = True
+            elif has_time and time_of_batch_ms >= self.cutoff_ms and (is_read or self.awaits_time):
+                self.kept_ms, self.awaits_time = min(time_of_batch_ms, self._stamped_ms or time_of_batch_ms), False
+            elif has_time or (
+                not self.awaits_time and (not is_read or (is_dated and time_of_batch_ms < self.cutoff_ms))
+            ):
+                self.pass_to(header.last_offset + 1)
+            elif not self.awaits_time:
+                self.awaits_time, self._stamped_ms = True, time_of_batch_ms if is_dated else None
 
-    def pass_batch(self, header: BatchHeader) -> None:
-        """Count everything up to the end of the batch as expired."""
-        self.offset, self._awaits_marker = max(self.offset, min(self.limit, header.last_offset + 1)), False
+    def pass_to(self, offset: int) -> None:
+        """Count everything before an offset as expired."""
+        self.offset, self.awaits_time, self._stamped_ms = max(self.offset, min(self.limit, offset)), False, None
+
+
+def _is_dated(header: BatchHeader) -> bool:
+    return min(header.base_timestamp, header.max_timestamp) >= 0
 
 
 def _may_hide_undated_record(batch: memoryview, header: BatchHeader) -> bool:
@@ -96,7 +106,7 @@ def find_expired(
             ends[partition] = end if answer.offset < 0 else min(end, answer.offset)
     for count in _LOOK_BACKS:
         spans = {key: (end - count, end) for key, end in ends.items() if end - count > searches[key].offset}
-        passed = _pass_expired_markers(cluster, searches, spans, deadline)
+        passed = _pass_expired(cluster, searches, spans, deadline)
         ends = {key: end for key, (_, end) in spans.items() if key not in passed}
     reader = SpanReader(cluster, _FETCH, deadline.timeout_s, skips_unreadable=True)
     reader.add({key: (search.offset, search.end) for key, search in searches.items() if not search.is_done})
@@ -111,22 +121,25 @@ def find_expired(
             return
 
 
-def _pass_expired_markers(
+def _pass_expired(
     cluster: Cluster,
     searches: Mapping[TopicPartition, ExpirySearch],
     spans: Mapping[TopicPartition, tuple[int, int]],
     deadline: Deadline,
 ) -> set[TopicPartition]:
-    """Advance each search behind the last expired marker in its span. Returns the partitions with such a marker."""
+    """Advance each search behind the last expired marker in its span, or a long search behind the last expired
+    batch. Returns the partitions of these searches."""
     passed = set()
+    long = {key for key, (_, end) in spans.items() if end - searches[key].offset > _MOST_READ_OFFSETS}
     reader = SpanReader(cluster, _FETCH, deadline.timeout_s, skips_unreadable=True)
     reader.add({} if deadline.expired else spans)
     for event in reader.events():
         if isinstance(event, Portion):
             search = searches[event.partition]
             for _, header, _ in event.walked:
-                if header.is_control and header.max_timestamp < search.cutoff_ms:
-                    search.pass_batch(header)
+                is_plain = event.partition in long and _is_dated(header) and not header.is_transactional
+                if (header.is_control or is_plain) and header.max_timestamp < search.cutoff_ms:
+                    search.pass_to(header.last_offset + 1)
                     passed.add(event.partition)
         if deadline.expired:
             break

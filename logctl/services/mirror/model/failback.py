@@ -13,7 +13,7 @@ from logctl.common.errors import AccessDenied, UsageError
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import control_topic, mirror_names
-from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.positions import StoredPosition, read_stored
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.topic_records import stored_topics
@@ -91,7 +91,8 @@ def first_positions(
     failed_over_ms = control.phase.failed_over_ms
     if failed_over_ms is None:
         return {}
-    ends = read_positions(source, definition.reverses, deadline, settled=True)
+    stored = read_stored(source, definition.reverses, deadline, settled=True)
+    ends = {partition: entry.position for partition, entry in stored.items()}
     topics = target.refresh(deadline, sorted({topic for topic, _ in ends})).topics
     topic_ids = {topic.name: topic.topic_id for topic in topics if topic.partitions}
     firsts = {
@@ -103,7 +104,7 @@ def first_positions(
             timestamp_ms=end.timestamp_ms,
             updated_ms=failed_over_ms,
             caught_up_ms=failed_over_ms,
-            source_only=end.target_only,
+            source_only=_not_copied(stored[topic, number]),
             target_only=end.source_only,
         )
         for (topic, number), end in ends.items()
@@ -115,17 +116,24 @@ def first_positions(
         for topic in wanted:
             for number, start in enumerate(starts.of(topic)):
                 if (first := firsts.get((topic, number))) and start is not None:
-                    firsts[topic, number] = _after_trim(first, start)
+                    firsts[topic, number] = _after_trim(first, start, stored[topic, number].checked_offset)
     return firsts
 
 
-def _after_trim(first: CopyPosition, start: int) -> CopyPosition:
-    """Adapt a first position to a source partition that begins at `start`. The offset behind the last copy holds the
-    transaction marker of the reversed mirror, so its deletion loses no record."""
+def _not_copied(end: StoredPosition) -> UnmatchedRecords:
+    """Return the records before the end of the reversed mirror that other producers have written to its target."""
+    records = end.position.target_only
+    for first, behind in end.gaps:
+        records = records.joined(first, behind, behind - first)
+    return records
+
+
+def _after_trim(first: CopyPosition, start: int, checked_offset: int) -> CopyPosition:
+    """Adapt a first position to a source partition that begins at `start`. The offsets up to `checked_offset` had no
+    records, so their deletion loses none."""
     if start >= first.source_only.end:
         first = first._replace(source_only=UnmatchedRecords())
-    follows_copy = first.timestamp_ms >= 0
-    return first._replace(source_offset=start) if follows_copy and start == first.source_offset + 1 else first
+    return first._replace(source_offset=start) if first.source_offset < start <= checked_offset else first
 
 
 def records_left_out(partition: TopicPartition, first: CopyPosition) -> PartitionStop | None:

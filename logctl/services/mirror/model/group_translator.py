@@ -130,11 +130,17 @@ class GroupTranslator:
             return found._replace(position=position)
         translation = self._lookup(found, position) if position else None
         held = self._held.get(found.target_partition)
-        if not generation and (translation is None or translation.accuracy is Accuracy.BEFORE_MAP):
+        is_before = translation is None or translation.accuracy is Accuracy.BEFORE_MAP
+        if not generation and (is_before or self._precedes_kept_records(found, position)):
             inverted = found.inverted if self._source_ids is None else self._failback_translation(found, position)
             if inverted is None and position and stored and stored.source_offset == found.source_offset:
                 inverted = stored.inverted  # from a map that has been deleted since
-            if self._definition.reverses and translation and (held is None or translation.offset > held.first):
+            if (
+                self._definition.reverses
+                and is_before
+                and translation
+                and (held is None or translation.offset > held.first)
+            ):
                 translation = None  # the begin of this map may lie behind records that the group has not read
             found, translation = found._replace(inverted=inverted), inverted or translation
         if translation is None and held is not None and held.first == held.end:
@@ -142,6 +148,12 @@ class GroupTranslator:
         if self._is_premature(found, translation, position):
             translation = None
         return found._replace(position=position, translation=translation)
+
+    def _precedes_kept_records(self, found: GroupTranslation, position: CopyPosition | None) -> bool:
+        """Return whether the offset is the first of a failback whose copies follow the target's own records."""
+        if not (self._definition.reverses and position and position.target_only.records):
+            return False
+        return found.source_offset == self._map.map_begin(found.partition)[0]
 
     def _has_no_copies(self, partition: TopicPartition) -> bool:
         position = self._map.position(partition)

@@ -88,47 +88,47 @@ class OffsetTranslator:
         return decode_positions(self._stored)
 
     def position(self, partition: TopicPartition) -> CopyPosition | None:
-        stored = self._find(partition)
+        stored = self.stored(partition)
         return None if stored is None else stored.position
 
     def generation(self, partition: TopicPartition) -> int:
         """Grows when the mirror is resumed after a topic was created again or truncated."""
-        stored = self._find(partition)
+        stored = self.stored(partition)
         return 0 if stored is None else stored.tree.generation
 
     def first_target_offset(self, partition: TopicPartition) -> int | None:
         """Where the map begins on the target."""
-        stored = self._find(partition)
+        stored = self.stored(partition)
         return None if stored is None else stored.tree.floor
 
     def translate(self, partition: TopicPartition, offset: int) -> Translation | None:
         """The target offset of the first copied record at or after a source offset. None without a position."""
-        stored = self._find(partition)
+        stored = self.stored(partition)
         return None if stored is None else find_offset(stored, partial(self._chunk, partition), SOURCE, offset)
 
     def translate_back(self, partition: TopicPartition, target_offset: int) -> Translation | None:
         """The source offset of the first copied record at or after a target offset. None without a position."""
-        stored = self._find(partition)
+        stored = self.stored(partition)
         return None if stored is None else find_offset(stored, partial(self._chunk, partition), TARGET, target_offset)
 
     def runs(self, partition: TopicPartition, source_offset: int = 0) -> Iterator[OffsetRun]:
         """The runs of all copied records in the map from a source offset on, in order, in bounded memory."""
-        stored = self._find(partition)
+        stored = self.stored(partition)
         return iter(()) if stored is None else runs_from(stored, partial(self._chunk, partition), source_offset)
 
     def map_begin(self, partition: TopicPartition) -> tuple[int, int]:
         """The source and target offsets from which `runs` accounts for every record. The partition has a position."""
-        stored = self._find(partition)
+        stored = self.stored(partition)
         assert stored is not None
         first = next(walk(stored.tree, partial(self._chunk, partition), SOURCE, 0), None)
         return (stored.position.source_offset, stored.position.target_offset) if first is None else first[:2]
 
     def has_dropped_runs(self, partition: TopicPartition) -> bool:
         """Whether the oldest runs were removed from the map."""
-        stored = self._find(partition)
+        stored = self.stored(partition)
         return stored is not None and any(level.expired for level in stored.tree.levels)
 
-    def _find(self, partition: TopicPartition) -> StoredPosition | None:
+    def stored(self, partition: TopicPartition) -> StoredPosition | None:
         if partition not in self._decoded:
             key = position_key(partition)
             if key not in self._stored.values:

@@ -1,8 +1,9 @@
-"""The positions of a mirror, which are stored on the target in the transaction of the copied records.
+"""The positions of a mirror, which are stored on the target, each with the intent for the next records.
 
 Partitions are named as on the source. A record of the positions topic has the key `TOPIC:PARTITION`; its value is a
-fixed part (`_FIXED`), the links of the offset map, and the newest runs (see run_tree.py). A chunk in the offsets topic
-has the key `TOPIC:PARTITION:LEVEL:NUMBER`.
+fixed part (`_FIXED`), the intent after its size (copy_intent.py), the links of the offset map, and the newest runs
+(run_tree.py). Version 0 has no intent: up to release 0.8.0, the copies were in the transaction of their position. A
+chunk in the offsets topic has the key `TOPIC:PARTITION:LEVEL:NUMBER`.
 """
 
 from __future__ import annotations
@@ -12,10 +13,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.positions import TopicPartition
+from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.control_json import UNMATCHED_FIELDS
+from logctl.services.mirror.model.copy_intent import CopyIntent
 from logctl.services.mirror.model.names import positions_topic
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
 from logctl.services.mirror.model.run_tree import NewChunk, RunTail, RunTree, decode_levels, decode_runs, encode_levels
@@ -23,7 +25,7 @@ from logctl.services.mirror.model.state_reader import NewestValues, UnreadableMi
 from logctl.wire.records import NewRecord
 
 OPEN_TRANSACTION_PATIENCE_S: Final = 1.0
-_VERSION: Final = 0
+_SIZE: Final = struct.Struct(">I")
 _POSITION: Final = StoredFields(
     CopyPosition,
     "source_topic_id target_topic_id source_offset target_offset source_epoch timestamp_ms updated_ms skipped "
@@ -39,12 +41,32 @@ class StoredPosition(NamedTuple):
     tree: RunTree
     encoded_levels: bytes = b""
     """Kept because the links change far less often than the position."""
+    intent: CopyIntent | None = None
+
+    @property
+    def checked_offset(self) -> int:
+        """The target has no record from the position up to this offset. In version 0 a marker follows the last copy."""
+        return self.intent.offset if self.intent else self.position.target_offset + (self.position.timestamp_ms >= 0)
+
+    @property
+    def gaps(self) -> Sequence[Range]:
+        return self.intent.gaps if self.intent else ()
 
     def encode(self) -> bytes:
         position, tree, levels = self.position, self.tree, self.encoded_levels
         unmatched = UNMATCHED_FIELDS.values(position.source_only) + UNMATCHED_FIELDS.values(position.target_only)
         fields = _POSITION.values(position) + unmatched
-        return _FIXED.pack(_VERSION, *fields, tree.generation, tree.floor, len(levels)) + levels + tree.tail.encoded
+        fixed = _FIXED.pack(self.intent is not None, *fields, tree.generation, tree.floor, len(levels))
+        intent = _SIZE.pack(len(encoded := self.intent.encode())) + encoded if self.intent else b""
+        return fixed + intent + levels + tree.tail.encoded
+
+
+class PositionUpdate(NamedTuple):
+    """`runs`: those copied since the committed position, in order."""
+
+    position: CopyPosition
+    runs: Sequence[OffsetRun]
+    intent: CopyIntent | None = None
 
 
 def position_key(partition: TopicPartition) -> bytes:
@@ -54,10 +76,14 @@ def position_key(partition: TopicPartition) -> bytes:
 def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
     """Raises UnreadableMirrorState."""
     try:
-        if value[:1] != bytes([_VERSION]):
+        if value[:1] not in (b"\0", b"\1"):
             raise ValueError("the mirror's position record has an unknown format version")
-        _, *fields, generation, floor, size = _FIXED.unpack_from(value)
-        levels, encoded = value[_FIXED.size : _FIXED.size + size], value[_FIXED.size + size :]
+        version, *fields, generation, floor, size = _FIXED.unpack_from(value)
+        start, intent = _FIXED.size, None
+        if version:
+            start += _SIZE.size + _SIZE.unpack_from(value, start)[0]
+            intent = CopyIntent.decode(value[_FIXED.size + _SIZE.size : start])
+        levels, encoded = value[start : start + size], value[start + size :]
         if len(levels) != size:
             raise ValueError("the mirror's position record is too short")
         runs = decode_runs(encoded)
@@ -65,18 +91,22 @@ def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
         tail = RunTail(encoded, len(runs), source + length, target + length)
         source_only, target_only = UNMATCHED_FIELDS.read(fields[-6:-3]), UNMATCHED_FIELDS.read(fields[-3:])
         position = _POSITION.read(fields[:-6], source_only=source_only, target_only=target_only)
-        return StoredPosition(position, RunTree(generation, floor, decode_levels(levels), tail), levels)
+        return StoredPosition(position, RunTree(generation, floor, decode_levels(levels), tail), levels, intent)
     except (ValueError, struct.error) as error:
         raise UnreadableMirrorState(topic, f"the record with key {key!r} is invalid: {error}") from error
 
 
 def decode_positions(stored: NewestValues) -> dict[TopicPartition, CopyPosition]:
+    return {partition: entry.position for partition, entry in _decode_all(stored).items()}
+
+
+def _decode_all(stored: NewestValues) -> dict[TopicPartition, StoredPosition]:
     positions = {}
     for key, value in stored.values.items():
         topic, _, number = key.rpartition(b":")
         if not (topic.isascii() and number.isdigit() and len(number) <= 10):
             raise UnreadableMirrorState(stored.topic, f"the record key {key[:300]!r} is not TOPIC:PARTITION")
-        positions[topic.decode(), int(number)] = decode_position(stored.topic, key, value).position
+        positions[topic.decode(), int(number)] = decode_position(stored.topic, key, value)
     return positions
 
 
@@ -85,17 +115,24 @@ def read_positions(
 ) -> dict[TopicPartition, CopyPosition]:
     """The committed positions. An open transaction is awaited for a second; with `settled`, which is for reading after
     the mirror was fenced, until the deadline."""
+    return {place: entry.position for place, entry in read_stored(cluster, name, deadline, settled=settled).items()}
+
+
+def read_stored(
+    cluster: Cluster, name: str, deadline: Deadline, *, settled: bool = False
+) -> dict[TopicPartition, StoredPosition]:
+    """As `read_positions`, with the intents and the offset maps."""
     stored = NewestValues(cluster, positions_topic(name))
     stored.catch_up(deadline, None if settled else OPEN_TRANSACTION_PATIENCE_S)
-    return decode_positions(stored)
+    return _decode_all(stored)
 
 
 class PositionLog:
     """Makes the records that store positions; the caller writes them to partition 0 of the two topics.
 
     In each transaction: `prepare`, write its records (mostly none) to the offsets topic, `position_records` with their
-    offsets, write those to the positions topic, and end with `committed` or `aborted`. After a commit with an unknown
-    outcome, load a new log. No record exceeds 64 KiB below ten million runs of a partition in one transaction.
+    offsets, write those to the positions topic, and end with `committed`. After any other outcome, load a new log.
+    Apart from the intent, no record exceeds 64 KiB below ten million runs of a partition in one transaction.
     """
 
     def __init__(self, stored: Mapping[TopicPartition, StoredPosition] | None = None) -> None:
@@ -117,17 +154,21 @@ class PositionLog:
         stored = self._stored.get(partition)
         return None if stored is None else stored.position
 
+    def intent(self, partition: TopicPartition) -> CopyIntent | None:
+        """The committed intent."""
+        stored = self._stored.get(partition)
+        return None if stored is None else stored.intent
+
     def note_log_start(self, partition: TopicPartition, target_offset: int) -> None:
         """The target's log start, as in a produce response. The next update removes the chunks below that offset."""
         self._log_starts[partition] = target_offset
 
-    def prepare(self, updates: Mapping[TopicPartition, tuple[CopyPosition, Sequence[OffsetRun]]]) -> list[NewRecord]:
-        """The records for the offsets topic. Each update has the new position and the runs copied since the committed
-        position, in order. A position from `PartitionStop.resumed` is committed by itself, without runs."""
-        self.aborted()
+    def prepare(self, updates: Mapping[TopicPartition, PositionUpdate]) -> list[NewRecord]:
+        """The records for the offsets topic. A position from `PartitionStop.resumed` is committed without runs."""
+        self._pending, self._chunks = {}, {}
         records: list[NewRecord] = []
         timestamp_ms = now_ms()
-        for partition, (position, runs) in updates.items():
+        for partition, (position, runs, intent) in updates.items():
             before = self._stored.get(partition)
             tree, marks = _continued(before, position, runs)
             log_start = self._log_starts.pop(partition, 0)
@@ -136,7 +177,7 @@ class PositionLog:
             tree, chunks = tree.appended([*marks, *runs] if marks else runs)
             is_same = before is not None and tree.levels is before.tree.levels
             levels = before.encoded_levels if before and is_same else encode_levels(tree.levels)
-            self._pending[partition] = StoredPosition(position, tree, levels)
+            self._pending[partition] = StoredPosition(position, tree, levels, intent)
             if chunks:
                 self._chunks[partition] = chunks
                 key = position_key(partition)
@@ -149,9 +190,9 @@ class PositionLog:
         assert len(chunk_offsets) == sum(map(len, self._chunks.values())), "each chunk needs its offset"
         offsets = iter(chunk_offsets)
         for partition, chunks in self._chunks.items():
-            position, tree, _ = self._pending[partition]
+            position, tree, _, intent = self._pending[partition]
             tree = tree.linked(zip(chunks, offsets, strict=False))
-            self._pending[partition] = StoredPosition(position, tree, encode_levels(tree.levels))
+            self._pending[partition] = StoredPosition(position, tree, encode_levels(tree.levels), intent)
         self._chunks = {}
         timestamp_ms = now_ms()
         return [
@@ -164,9 +205,6 @@ class PositionLog:
         self._stored.update(self._pending)
         self._pending = {}
 
-    def aborted(self) -> None:
-        self._pending, self._chunks = {}, {}
-
 
 def _continued(
     before: StoredPosition | None, position: CopyPosition, runs: Sequence[OffsetRun]
@@ -178,7 +216,7 @@ def _continued(
     whole = [OffsetRun(0, target, 0)]
     if before is None:
         return RunTree(floor=target), whole if target == 0 else []
-    old, tree, _ = before
+    old, tree = before[:2]
     if position.source_topic_id != old.source_topic_id or position.target_topic_id != old.target_topic_id:
         return tree.emptied(target), whole
     if source < old.source_offset or target < old.target_offset:

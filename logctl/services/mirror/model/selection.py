@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.client.service_records import is_query_outbox
 from logctl.common.patterns import matches
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import mirror_of_topic
@@ -19,7 +20,7 @@ def is_requested(definition: MirrorDefinition, topic: str) -> bool:
 
 def is_never_copied(topic: str) -> bool:
     """The records of these topics hold offsets, producer ids or topic ids that are valid on one cluster only."""
-    return topic in (*_BROKER_TOPICS, METADATA_TOPIC) or mirror_of_topic(topic) is not None
+    return topic in (*_BROKER_TOPICS, METADATA_TOPIC) or mirror_of_topic(topic) is not None or is_query_outbox(topic)
 
 
 def is_prefixed_copy(definition: MirrorDefinition, topic: str) -> bool:

@@ -1,19 +1,19 @@
-"""Copies partitions exactly once: batches and positions are written in one transaction.
+"""Copies partitions exactly once, and leaves no transaction marker in them.
 
 Theory of operation
 -------------------
 A partition is read only after a check of its target partition has passed (target_check.py). Batches go from the source
-reader to the partition's lane, and from there to the target (target_writer.py). Each acknowledgement adds runs to the
-partition. When a commit is due, no further batch is sent; once no batch is in flight or in doubt, the positions behind
-the acknowledged batches are written, and the transaction commits. Unsent batches stay for the next transaction.
+reader to the partition's lane. A commit stores two things for each partition that has changed: the position behind its
+acknowledged batches, and the intent that announces its other batches. Only announced batches are sent
+(client/producing/exact_writer.py). Commits do not wait for the batches in flight.
 
 A fault has one of three consequences:
 
 - The target refuses a record without appending it, or the source stops: the partition stops behind its acknowledged
-  batches, and the transaction goes on.
-- The transaction has batches that must not commit (foreign records between them, lost records before them, replaced
-  timestamps): it is aborted. Its partitions are checked, and those that pass are read again from their positions.
-- The outcome of a request stays unknown, or the producer is fenced: CopierLost.
+  batches.
+- The target is not as expected, or a batch's outcome is unknown: the partition returns to its committed position and
+  intent, as after a crash. Its check finds the announced records that were written, and anything foreign.
+- The outcome of a commit stays unknown, or the producer is fenced: CopierLost.
 
 A stopped partition is tried again at each check, and its stop ends when the step that failed succeeds.
 """
@@ -34,33 +34,35 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.producing.batch_sender import RECORD_REFUSALS, BatchAppended
 from logctl.client.producing.batches import OutgoingBatch
 from logctl.client.producing.batches_rewriter import halves
+from logctl.client.producing.exact_writer import CONFLICTS, REFUSALS, relocating_producer
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.mirror.model.definition import MirroredTopic
-from logctl.services.mirror.model.positions import PositionLog
+from logctl.services.mirror.model.positions import PositionLog, PositionUpdate
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.server import target_stops
 from logctl.services.mirror.server.copier_partition import UNKNOWN_OFFSET, CopiedPartition, StopOrigin
 from logctl.services.mirror.server.copier_types import CopiedProgress, CopierLimits, CopierLost, CopierProgress
 from logctl.services.mirror.server.source_reader import SourceBatches, SourceReader, SourceStopped
-from logctl.services.mirror.server.target_check import check_targets, known_offsets, with_foreign_gaps
-from logctl.services.mirror.server.target_state import StateWriter
-from logctl.services.mirror.server.target_transaction import TargetTransaction, lost_when_away
-from logctl.services.mirror.server.target_writer import REFUSALS, TargetRefusal, TargetWriter
+from logctl.services.mirror.server.target_check import check_targets, known_offsets, with_other_ends
+from logctl.services.mirror.server.target_state import StateWriter, lost_when_away
+from logctl.services.mirror.server.target_writer import TargetRefusal, TargetWriter, memory_bytes
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 _QUEUE_BYTES: Final = 16 << 20
-_MAX_RUNS: Final = 50_000
-"""A transaction commits early with so many runs, which are held in memory."""
+_BACKLOG_BYTES: Final = 6 << 20
+"""So many bytes are announced without waiting for the commit interval, when the writer has no more than that left."""
 _PARTITIONS_PER_INTERVAL: Final = 200
-"""A commit costs a marker and a position for each partition, so each 200 partitions add one commit interval."""
+"""A commit costs a position for each partition, so each 200 partitions add one commit interval."""
 _MAX_INTERVALS: Final = 5
 _BACKLOG_RECORDS: Final = 100
-"""With so many records for each partition that cost is small, and a copied backlog is committed after one interval."""
+"""With so many records for each partition that cost is small, and the end of a backlog waits for one interval."""
+_MOST_CONFLICTS: Final = 3
 _FIRST_RETRY_S: Final = 0.05
 _MAX_RETRY_S: Final = 1.0
-_CLOSE_S: Final = 2.0
+_FINISH_S: Final = 2.0
+_TARGET_ENDS_S: Final = 1.0
 _SOURCE_OFFSETS_S: Final = 4.0
 
 
@@ -75,9 +77,9 @@ class Copier:
         self._target = target
         self._name = name
         self._limits = limits
-        self._transaction = TargetTransaction(target, transactional_id, limits)
-        self._writer = TargetWriter(target, self._transaction, limits)
-        self._state = StateWriter(target, name, self._writer, limits.request_timeout_s)
+        self._writer = TargetWriter(target, limits)
+        self._state = StateWriter(target, name, transactional_id, limits)
+        self._producer: tuple[int, int] | None = None
         self._reader = SourceReader(source, {})
         self._log = PositionLog()
         self._parts: dict[TopicPartition, CopiedPartition] = {}
@@ -92,15 +94,12 @@ class Copier:
         self._check_all_at_s = self._check_unchecked_at_s = 0.0
         self._retry_s = _FIRST_RETRY_S
         self._has_new_acceptance = False
-        self._begin()
-
-    def _begin(self) -> None:
-        """`_changed`: the partitions whose position the next commit stores."""
         self._changed: set[CopiedPartition] = set()
-        self._began_s: float | None = None
-        self._must_abort = False
-        self._open_records = self._open_bytes = self._open_runs = 0
-        self._writer.next_transaction()
+        """The partitions that the next commit stores."""
+        self._draining: set[CopiedPartition] = set()
+        self._committed_s = -math.inf
+        self._open_records = self._open_bytes = self._read_records = self._read_bytes = 0
+        """What was acknowledged, and what was read, since the last commit."""
 
     # -- the caller's side -------------------------------------------------------------------------------------------
 
@@ -110,7 +109,7 @@ class Copier:
         Raises CopierLost while the target is away; AccessDenied, NotOffered or OperationFailed if it refuses."""
         self._halt()
         with self._halting():
-            self._transaction.fence(Deadline(self._limits.request_timeout_s, whole=lifetime))
+            self._state.fence(Deadline(self._limits.request_timeout_s, whole=lifetime))
         self._has_new_epoch = True
 
     def start(
@@ -121,7 +120,9 @@ class Copier:
     ) -> None:
         """Load the positions. `first_positions` apply to partitions without a stored position; other such partitions
         start at the source's first record. Raises as `fence` does."""
-        assert self._has_new_epoch, "new lanes begin at sequence 0, so `fence` comes before each `start`"
+        assert self._has_new_epoch, (
+            "the lanes of the state topics begin at sequence 0, so `fence` comes before each `start`"
+        )
         self._has_new_epoch = False
         with self._halting(), lost_when_away():
             deadline = Deadline(self._limits.transaction_timeout_ms / 1000, whole=lifetime)
@@ -130,6 +131,7 @@ class Copier:
         parts = {}
         for source, topic in partitions.items():
             part = CopiedPartition(source, topic, self._log.position(source), (first_positions or {}).get(source))
+            part.return_to(self._log.intent(source))
             if (old := self._parts.get(source)) is not None:
                 part.inherit(old)
             parts[source] = part
@@ -144,14 +146,11 @@ class Copier:
             raise CopierLost("the mirror's transactional producer is not initialized on the target cluster")
         with self._halting():
             self._take_results()
-            if self._commit_wait_s() <= 0 and not self._end_transaction():
-                self._await_response(max_wait_s)
-                return
-            if self._began_s is None:
-                self._between_transactions()
-            self._send()
+            self._check_if_due()
+            if self._commit_wait_s() <= 0:
+                self._commit()
+            self._writer.dispatch()
             self._read(min(max_wait_s, self._commit_wait_s(), self._writer.wait_s, self._check_wait_s()))
-            self._send()
 
     def update_topics(self, topics: Mapping[str, MirroredTopic]) -> None:
         """Adopt changed limits and ids, by source topic. Other partitions need `finish`, `fence` and `start`."""
@@ -170,23 +169,20 @@ class Copier:
             self._has_new_acceptance = True
 
     def finish(self) -> None:
-        """Commit the open transaction. Raises as `run_once` does."""
+        """Write what was read, as far as the target takes it soon, and commit. Raises as `run_once` does."""
+        patience = Deadline(_FINISH_S)
         with self._halting():
-            while self._is_started and self._began_s is not None:
+            while self._is_started and not patience.expired and (self._changed or self._writer.queued_bytes):
+                if self._changed and not self._sending():
+                    self._commit()
+                self._writer.dispatch()
+                self._await_response(patience.left_s if self._sending() or self._draining else 0.0)
                 self._take_results()
-                if not self._end_transaction():
-                    self._await_response(_MAX_RETRY_S)
+            if self._is_started and self._changed:
+                self._commit()
 
     def close(self) -> None:
-        """Abort the open transaction if the target answers soon. The connections stay open."""
-        if self._is_started and self._transaction.is_open:
-            deadline = Deadline(_CLOSE_S)
-            with suppress(LogctlError):
-                while self._writer.is_sending and not deadline.expired:
-                    self._await_response(deadline.left_s)
-                    self._writer.collect()
-                if self._can_abort():
-                    self._transaction.end(commit=False, deadline=deadline)
+        """Drop all uncommitted work. The connections stay open."""
         self._halt()
 
     def progress(self) -> CopierProgress:
@@ -224,7 +220,13 @@ class Copier:
         for part in self._parts.values():
             part.source_seen_ms, part.is_reading = self._seen_ms(part), False
             part.queue.clear()
-        self._begin()
+        self._changed, self._draining = set(), set()
+        self._count_copies()
+
+    def _count_copies(self) -> None:
+        self._records += self._open_records
+        self._size_bytes += self._open_bytes
+        self._open_records = self._open_bytes = self._read_records = self._read_bytes = 0
 
     # -- reading and sending -----------------------------------------------------------------------------------------
 
@@ -256,7 +258,9 @@ class Copier:
         part.note_read(event, now_ms())
         for batch in event.batches:
             self._writer.enqueue(part, batch)
-        if not part.queue and (event.next_offset > part.position.source_offset or not part.is_stored):
+            self._read_records += batch.count
+            self._read_bytes += memory_bytes(batch)
+        if event.batches or event.next_offset > part.position.source_offset or not part.is_stored:
             self._change(part)
 
     def _stop_if_drained(self, part: CopiedPartition) -> None:
@@ -268,24 +272,17 @@ class Copier:
             self._has_new_acceptance = True
             self._release([part])
 
-    def _send(self) -> None:
-        if self._commit_wait_s() > 0:
-            self._writer.dispatch()
-            if self._began_s is None and self._transaction.is_open:
-                self._began_s = time.monotonic()
-
     def _change(self, part: CopiedPartition) -> None:
-        self._changed.add(part)
-        if self._began_s is None:
-            self._began_s = time.monotonic()
+        if not part.is_draining:
+            self._changed.add(part)
 
     def _release(self, parts: list[CopiedPartition]) -> None:
-        """Stop reading, and drop the batches that were read. Acknowledged batches stay in the transaction."""
+        """Stop reading, and drop the batches that were read. Acknowledged batches are still committed."""
         self._reader.drop([part.source for part in parts if part.is_reading])
         for part in parts:
-            self._writer.drop(part)
             part.source_seen_ms = self._seen_ms(part)
             part.forget_read()
+            self._writer.drop(part)
 
     # -- the target's responses --------------------------------------------------------------------------------------
 
@@ -293,37 +290,45 @@ class Copier:
         for result in self._writer.collect():
             part = result.lane
             assert isinstance(part, CopiedPartition)
+            if part.is_draining:
+                continue
             if isinstance(result, BatchAppended):
                 self._appended(part, result)
             else:
                 self._refused(part, result)
         if self._writer.failing:
             self._watch_failing()
+        if self._draining:
+            self._return_drained()
 
     def _appended(self, part: CopiedPartition, appended: BatchAppended[OutgoingBatch]) -> None:
         batch, result = appended.batch, appended.result
-        self._change(part)
+        self._open_records += batch.count
+        self._open_bytes += len(batch.data)
         if result.log_append_time_ms != -1 and result.log_append_time_ms != batch.max_timestamp_ms:
+            self._target.warn_operator(target_stops.restamped_sentence(part, result.base_offset))
             part.set_stop(target_stops.restamped(part), StopOrigin.CHECK)
-            self._abort_for(part)
-        elif not part.appended(batch, result.base_offset):
-            self._abort_for(part)
+            self._set_back(part)
+        elif appended.skipped:
+            self._set_back(part)
         else:
+            part.appended(batch, result.base_offset)
             part.clear_stop(StopOrigin.WRITE)
+            self._change(part)
             self._write_problems.pop(part, None)
             self._log.note_log_start(part.source, result.log_start_offset)
-            self._open_records += batch.count
-            self._open_bytes += len(batch.data)
-            self._open_runs += len(batch.source_runs)
 
     def _refused(self, part: CopiedPartition, refused: TargetRefusal) -> None:
         """A batch is halved until the refused record is found. An unexpected error stops the partition only when it
         recurs."""
         self._write_problems.pop(part, None)
+        if refused.code in CONFLICTS:
+            part.conflict = part.identity, part.sequence
         if part.in_doubt or refused.code not in REFUSALS:
-            if refused.code in REFUSALS or (part.aborts and refused.code != errors.UNKNOWN_TOPIC_ID):
+            recurs = part.setbacks >= (_MOST_CONFLICTS if refused.code in CONFLICTS else 1)
+            if recurs and refused.code != errors.UNKNOWN_TOPIC_ID:
                 part.set_stop(target_stops.refused_batch(part, refused), StopOrigin.WRITE)
-            self._abort_for(part)
+            self._set_back(part)
         elif refused.code in RECORD_REFUSALS and (smaller := _halves_if_possible(part.queue[0])):
             self._writer.replace_first(part, smaller)
         else:
@@ -332,14 +337,25 @@ class Copier:
             part.pending_stop = partial(target_stops.refused_record, part, refused, batch), StopOrigin.WRITE
             self._stop_if_drained(part)
 
-    def _abort_for(self, part: CopiedPartition) -> None:
-        """A partition that causes one abort after another waits for the next periodic check, so that others go on."""
-        if not part.causes_abort:
-            part.aborts += 1
-        if part.aborts > 1 or part.stop is not None:
+    def _set_back(self, part: CopiedPartition) -> None:
+        """Send and commit nothing more of a partition, until it has returned to its committed position. After one
+        setback after another it waits for the next periodic check."""
+        part.setbacks += 1
+        if part.setbacks > _MOST_CONFLICTS or part.stop is not None:
             part.held_until_s = time.monotonic() + self._limits.check_interval_s / 2
-        part.causes_abort = part.is_suspect = self._must_abort = True
-        self._change(part)
+        part.is_draining = True
+        self._draining.add(part)
+        self._changed.discard(part)
+
+    def _return_drained(self) -> None:
+        if parts := [part for part in self._draining if not part.pending]:
+            self._draining.difference_update(parts)
+            self._release(parts)
+            for part in parts:
+                part.return_to(self._log.intent(part.source))
+                part.suspect()
+            self._has_new_acceptance = True
+            self._check_soon(parts)
 
     def _watch_failing(self) -> None:
         """Report a partition that keeps failing, and free its memory for the other partitions."""
@@ -347,85 +363,65 @@ class Copier:
         for part in list(self._writer.failing):
             assert isinstance(part, CopiedPartition)
             failing_s = now_s - (part.failing_since_s or now_s)
-            if failing_s < timeout_s / 5 or part.retry_at_s == math.inf:
+            if failing_s < timeout_s / 5 or part.retry_at_s == math.inf or part.is_draining:
                 continue
             self._write_problems[part] = part.problem
-            if not part.in_doubt and not part.pending:
+            if not part.pending:
                 self._release([part])
                 self._check_soon([part])
-            elif part.in_doubt and failing_s > 2 * timeout_s:
-                self._abort_for(part)
 
-    # -- ending a transaction ----------------------------------------------------------------------------------------
+    # -- committing --------------------------------------------------------------------------------------------------
 
     def _commit_wait_s(self) -> float:
-        if self._must_abort or self._open_runs >= _MAX_RUNS:
-            return 0.0
-        if self._began_s is None:
-            return math.inf
-        open_s, interval_s = time.monotonic() - self._began_s, self._limits.commit_interval_s
-        if open_s >= interval_s and self._has_copied_backlog():
+        """Return the time until the next commit. Batches that wait, as for the rate limit, need one for their lease."""
+        renewal_s = self._writer.renewal_wait_s if self._writer.queued_bytes else math.inf
+        if not self._changed:
+            return renewal_s if renewal_s or self._sending() else math.inf
+        if self._writer.queued_bytes - self._read_bytes <= _BACKLOG_BYTES <= self._read_bytes:
             return 0.0
         intervals = min(_MAX_INTERVALS, 1 + len(self._changed) / _PARTITIONS_PER_INTERVAL)
-        return max(0.0, intervals * interval_s - open_s)
+        is_backlog = max(self._open_records, self._read_records) >= _BACKLOG_RECORDS * len(self._changed)
+        if is_backlog or (self._open_records and not self._writer.queued_bytes and not self._read_records):
+            intervals = 1
+        return min(
+            renewal_s, max(0.0, self._committed_s + intervals * self._limits.commit_interval_s - time.monotonic())
+        )
 
-    def _has_copied_backlog(self) -> bool:
-        if self._writer.queued_bytes or self._open_records < _BACKLOG_RECORDS * len(self._changed):
-            return False
-        return all(part.read_offset >= part.source_end for part in self._parts.values() if part.is_reading)
-
-    def _end_transaction(self) -> bool:
-        """False while responses are awaited."""
-        in_doubt = [] if self._must_abort else self._writer.lanes_in_doubt
-        self._writer.dispatch(only=in_doubt)
-        if in_doubt or self._writer.is_sending or self._writer.has_results:
-            return False
-        if not self._must_abort:
-            for part in with_foreign_gaps(self._target, self._changed, self._transaction.deadline()):
-                self._abort_for(part)
-        was_aborted = self._must_abort or not self._changed
-        if was_aborted:
-            self._abort()
-        else:
-            self._commit()
-        self._begin()
-        self._transaction.prepare_next(was_aborted)
-        return True
+    def _sending(self) -> list[CopiedPartition]:
+        return [part for part in self._parts.values() if part.announced and not part.is_draining]
 
     def _commit(self) -> None:
+        parts = self._changed or self._sending()[:1]
+        starting = [part for part in parts if part.queue and not part.announced]
+        for part in parts:
+            if part.queue and part.identity[0] < 0:
+                part.identity = self._producer = self._producer or self._new_producer()
+            part.announce(self._new_producer)
         updated_ms = now_ms()
-        updates = {part.source: (part.next_position(updated_ms), part.runs) for part in self._changed}
-        self._state.write(self._log, updates)
-        self._transaction.end(commit=True)
-        self._log.committed()
-        self._records += self._open_records
-        self._size_bytes += self._open_bytes
-        changed, self._changed = self._changed, set()
-        for part in changed:
+        updates = {
+            part: PositionUpdate(part.next_position(updated_ms), part.runs, part.copy_intent()) for part in parts
+        }
+        self._writer.lease(self._state.commit(self._log, {part.source: update for part, update in updates.items()}))
+        self._committed_s, self._changed = time.monotonic(), set()
+        self._count_copies()
+        for part, update in updates.items():
             if part.resumed is not None:
                 part.stop = part.stop_origin = None
-                self._check_soon([part])
-            part.committed(updates[part.source][0])
+                self._unchecked.add(part)
+            if part in self._unchecked:
+                self._check_unchecked_at_s, self._retry_s = 0.0, _FIRST_RETRY_S
+            part.committed(update.position)
             self._stop_if_drained(part)
+        with suppress(Unreachable, DeadlineExceeded):  # the writes report a target that fails
+            for part in with_other_ends(self._target, starting, Deadline(_TARGET_ENDS_S)):
+                self._set_back(part)
 
-    def _can_abort(self) -> bool:
-        """In the older protocol, only the abort by InitProducerId keeps a late batch out of the next transaction."""
-        return self._transaction.fences_late_batches or not (self._writer.is_sending or self._writer.lanes_in_doubt)
+    def _new_producer(self) -> tuple[int, int]:
+        with lost_when_away():
+            return relocating_producer(self._target, self._deadline())
 
-    def _abort(self) -> None:
-        if not self._can_abort():
-            problem = self._writer.lanes_in_doubt[0].problem
-            raise CopierLost(f"target cluster: the outcome of a write by the mirror is unknown: {problem}")
-        self._transaction.end(commit=False)
-        in_doubt = [lane for lane in self._writer.lanes_in_doubt if isinstance(lane, CopiedPartition)]
-        parts = list(self._changed.union(in_doubt))
-        self._release(parts)
-        for part in parts:
-            part.forget_transaction()
-            if part.is_suspect:
-                part.suspect()
-        self._has_new_acceptance = True
-        self._check_soon(parts)
+    def _deadline(self) -> Deadline:
+        return Deadline(self._limits.request_timeout_s)
 
     # -- checking ----------------------------------------------------------------------------------------------------
 
@@ -435,12 +431,14 @@ class Copier:
         self._unchecked.update(parts)
 
     def _check_wait_s(self) -> float:
-        if self._began_s is not None:
-            return math.inf
         at_s = min(self._check_all_at_s, self._check_unchecked_at_s if self._unchecked else math.inf)
         return max(0.0, at_s - time.monotonic())
 
-    def _between_transactions(self) -> None:
+    def _is_at_rest(self, part: CopiedPartition) -> bool:
+        """Return whether the committed position describes the partition. The others are checked by their writes."""
+        return not (part.announced or part.is_draining or part.runs or part.resumed)
+
+    def _check_if_due(self) -> None:
         if time.monotonic() >= self._check_all_at_s:
             self._run_check(list(self._parts.values()))
             self._read_source_ends()
@@ -450,8 +448,12 @@ class Copier:
         if self._has_new_acceptance:
             self._has_new_acceptance = False
             for source, accepted in self._accepted.copy().items():
-                if (part := self._parts.get(source)) is not None and part.is_accepted(accepted):
+                if (part := self._parts.get(source)) is None or not part.is_accepted(accepted):
+                    continue
+                if self._is_at_rest(part):
                     self._resume(part, accepted)
+                else:
+                    self._has_new_acceptance = True
 
     def _resume(self, part: CopiedPartition, accepted: PartitionStop) -> None:
         self._release([part])
@@ -460,19 +462,26 @@ class Copier:
             self._check_soon([part])
         elif accepted.cause is StopCause.FOREIGN_RECORDS:
             self._run_check([part])  # the other producer may have written on since the last check
-            if part.stop is not None and part.is_accepted(accepted):
-                part.resumed = part.stop.resumed
+            if part.stop and part.stop.resumed and part.is_accepted(accepted) and self._is_at_rest(part):
+                part.resume_at(part.stop.resumed, self._new_producer)
                 self._change(part)
-        else:
-            part.resumed = accepted.resumed
+        elif accepted.resumed:
+            part.resume_at(accepted.resumed, self._new_producer)
             self._change(part)
 
     def _run_check(self, parts: list[CopiedPartition]) -> None:
         """Start reading the partitions that pass, and stop those that fail."""
+        self._unchecked.update(part for part in parts if not part.is_reading)
+        parts = list(filter(self._is_at_rest, parts))
         try:
-            stops, self._target_problem = check_targets(self._target, parts, self._transaction.deadline())
+            stops, self._target_problem, written = check_targets(self._target, parts, self._deadline())
         except (Unreachable, DeadlineExceeded) as error:
-            stops, self._target_problem = {}, error.message
+            stops, self._target_problem, written = {}, error.message, {}
+        self._release(list(written))
+        for part, records in written.items():
+            part.adopt(records, self._new_producer)
+            self._write_problems.pop(part, None)
+            self._change(part)
         for part, stop in stops.items():
             if stop is not None:
                 part.set_stop(stop, StopOrigin.CHECK)
@@ -488,9 +497,12 @@ class Copier:
             stored = self._log.position(part.source)
             if part.is_stored and stored is not None and stored.target_topic_id != part.position.target_topic_id:
                 self._change(part)  # the target topic is new, and an empty partition may never get a batch
+            if (intent := self._log.intent(part.source)) and intent.gaps:
+                self._change(part)  # the gaps had no records
         if passed:
             self._reader.assign({part.source: (part.topic, part.position) for part in passed})
-        self._unchecked = {part for part in parts if part not in stops}
+        self._unchecked = self._unchecked.union(parts) - stops.keys()
+        self._unchecked -= {part for part in self._unchecked if part.is_reading and not self._is_at_rest(part)}
         self._retry_s = min(_MAX_RETRY_S, 2 * self._retry_s) if self._unchecked else _FIRST_RETRY_S
         self._check_unchecked_at_s = time.monotonic() + self._retry_s
 

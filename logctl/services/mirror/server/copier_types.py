@@ -18,7 +18,7 @@ class CopierLost(OperationFailed):
 class CopierLimits(NamedTuple):
     """`rate_bytes_per_s` counts batches as they are sent, so compressed; None is no limit.
 
-    A transaction is open for `commit_interval_s`, and up to five times as long if it has many partitions.
+    Commits are `commit_interval_s` apart, up to five times as far with many partitions, and closer for a backlog.
     `check_interval_s` is the time between checks of stopped and of idle partitions. `request_timeout_s` limits the
     wait for one response of the target."""
 

@@ -18,6 +18,8 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.services.mirror.model.expired_records import ExpirySearch, find_expired
 from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.progress import CopyPosition
 from logctl.services.mirror.model.source_starts import SourceStarts
 from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan
 from logctl.services.mirror.model.topic_settings import RETENTION_MS
@@ -40,6 +42,8 @@ class CopyRetention:
         self._problems: list[MirrorProblem] = []
         self._oldest: dict[tuple[bytes | None, int], tuple[int, int]] = {}
         """By topic id and partition: a log start, and the time of the first record there."""
+        self._copied: dict[tuple[bytes | None, int], CopyPosition] = {}
+        """By topic id and partition: the first position seen since a record without a usable time is the oldest."""
 
     def apply(self, plan: TopicsPlan, deadline: Deadline) -> list[MirrorProblem]:
         """Delete in the first and every sixth round of topics, and hand the copies that are no longer mirrored to their
@@ -89,6 +93,8 @@ class CopyRetention:
             search.cutoff_ms -= ahead_ms
         firsts = {partition: search.offset for partition, search in searches.items()}
         find_expired(self._target, searches, time_ms - ahead_ms, deadline.at_most(_SEARCH_S))
+        if waiting := {key: search for key, search in searches.items() if search.awaits_time}:
+            self._age_by_positions(topics, waiting, read_positions(self._target, plan.definition.name, deadline))
         for (name, number), search in searches.items():
             if search.kept_ms is not None:
                 self._oldest[topics[name].target_id, number] = search.offset, search.kept_ms
@@ -97,6 +103,20 @@ class CopyRetention:
         outcomes = delete_records(self._target, offsets, deadline) if offsets else {}
         self._log_deletions({key: (firsts[key], end) for key, end in offsets.items() if outcomes.get(key) is None})
         return list(_problems({key: error for key, error in (errors | outcomes).items() if error is not None}))
+
+    def _age_by_positions(
+        self,
+        topics: Mapping[str, PlannedTopic],
+        searches: Mapping[TopicPartition, ExpirySearch],
+        positions: Mapping[TopicPartition, CopyPosition],
+    ) -> None:
+        """Advance the searches behind positions that have expired: all records before one were copied by its time."""
+        for (name, number), search in searches.items():
+            topic, key = topics[name], (topics[name].target_id, number)
+            if (position := positions.get((topic.source, number))) is None or position.target_topic_id != key[0]:
+                continue
+            if self._copied.setdefault(key, position).updated_ms < search.cutoff_ms:
+                search.pass_to(self._copied.pop(key).target_offset)
 
     def _log_deletions(self, spans: Mapping[TopicPartition, tuple[int, int]]) -> None:
         by_topic: dict[str, list[str]] = {}

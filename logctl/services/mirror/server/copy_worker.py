@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Final
 
 from logctl.client.coordinators import Coordinators
@@ -67,6 +68,7 @@ class CopyWorker:
         """Commits before it returns. `target` serves the checks between the copier's steps."""
         with self._settings.source.new_client() as reading, self._service.new_client() as writing:
             clusters, coordinators, backoff = (Cluster(reading), Cluster(writing)), Coordinators(target), Backoff()
+            clusters[1].warn_operator = partial(self._service.log, "warning")
             try:
                 while not lifetime.cancelled:
                     self.wake.clear()

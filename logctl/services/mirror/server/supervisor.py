@@ -17,7 +17,6 @@ from typing import Final
 from logctl.client.connection.client import keeping_to
 from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
-from logctl.client.marker_skips import SKIP_AT_CLOSE, SKIP_REMEDY
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import RecordsLost
 from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed
@@ -201,8 +200,6 @@ class MirrorSupervisor:
             self._service.log("warning", sentence)
         if self._settings.is_single_pass and control.definition is None and selects_nothing(requested, names):
             raise NothingSelected(self._mirror)
-        if control.definition is None and not self._settings.is_single_pass:  # a standby's applications need time
-            self._service.log("warning", f"copies get transaction markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}")
         create_state_topics(self._target, self._mirror, deadline)
         if self._definition != control.definition:
             ControlWriter(self._target, self._mirror).write_definition(self._definition, deadline)

@@ -27,16 +27,18 @@ _PAUSE_S: Final = 0.02
 
 class ScanRange(NamedTuple):
     """The offsets from `start` to before `end`. With `follows_copy`, the offset before `start` must end a committed
-    batch, unless compaction has removed the batch."""
+    batch, unless compaction has removed the batch. `producer_id`: of the mirror's copies, or -1 if it has none."""
 
     start: int
     end: int
     follows_copy: bool = False
+    producer_id: int = -1
 
 
 class ScanVerdict(Enum):
     CLEAN = "no foreign records"
     FOREIGN = "a foreign record"
+    REPEATED = "a batch of the mirror that is out of sequence"
     OPEN = "a record of an open transaction"
     COPY_MISSING = "the last copied record is gone"
     DENIED = "the read is not allowed"
@@ -44,15 +46,17 @@ class ScanVerdict(Enum):
 
 
 class ScanResult(NamedTuple):
-    """`offset`: the range is clean below this offset."""
+    """`offset`: the range is clean below this offset. `repeats_end`: behind the batches that are REPEATED."""
 
     verdict: ScanVerdict
     offset: int
+    repeats_end: int
 
 
 class _RangeScan:
     def __init__(self, wanted: ScanRange) -> None:
-        self.offset, self.end, self.follows_copy = wanted
+        self.offset, self.end, self.follows_copy, self.producer_id = wanted
+        self.repeats_end = -1
         self.verdict = ScanVerdict.UNFINISHED
         self.is_behind_stable = False
         self.max_bytes = _PARTITION_BYTES if wanted.follows_copy else (self.end - self.offset) * _BYTES_PER_OFFSET
@@ -67,11 +71,22 @@ class _RangeScan:
         for _, header, is_read in batches_read(answer, read_header):
             if header.last_offset < self.fetch_offset:
                 continue
+            is_own = header.producer_id == self.producer_id >= 0
+            if self.verdict is ScanVerdict.REPEATED:
+                if not is_own or header.base_offset >= self.end:
+                    return
+                self.repeats_end = header.last_offset + 1
+                continue
             if self.follows_copy and header.base_offset < self.offset:
-                is_copy = is_read and header.is_transactional and header.last_offset == self.offset - 1
+                may_be_own = is_own or header.is_transactional or self.producer_id < 0
+                is_copy = is_read and may_be_own and header.last_offset == self.offset - 1
                 if header.count and not is_copy:
                     self.verdict = ScanVerdict.COPY_MISSING
                     return
+            elif header.base_offset < self.end and is_own and header.count:
+                self.verdict, self.repeats_end = ScanVerdict.REPEATED, header.last_offset + 1
+                self.offset = max(self.offset, header.base_offset)
+                continue
             elif header.base_offset < self.end and is_read and header.count:
                 is_open = self.is_behind_stable and header.is_transactional
                 self.verdict = ScanVerdict.OPEN if is_open else ScanVerdict.FOREIGN
@@ -99,7 +114,7 @@ def scan_ranges(
         active = {place: active[place] for place in going_on if active[place].verdict is ScanVerdict.UNFINISHED}
         if active and before == [(scan.fetch_offset, scan.is_behind_stable) for scan in scans.values()]:
             deadline.pause(_PAUSE_S)
-    return {partition: ScanResult(scan.verdict, scan.offset) for partition, scan in scans.items()}
+    return {partition: ScanResult(scan.verdict, scan.offset, scan.repeats_end) for partition, scan in scans.items()}
 
 
 def _fetch(cluster: Cluster, scans: Mapping[TopicPartition, _RangeScan], deadline: Deadline) -> list[TopicPartition]:

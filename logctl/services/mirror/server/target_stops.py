@@ -49,8 +49,24 @@ def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionSt
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
         advice,
-        _at_end(part, end)._replace(target_only=part.position.target_only.joined(offset, end, end - offset)),
+        _keeping(part, offset, end),
     )
+
+
+def repeated_records(part: CopiedPartition, offset: int, repeats_end: int, end: int) -> PartitionStop:
+    return PartitionStop(
+        StopCause.FOREIGN_RECORDS,
+        f"{part.target_name} has duplicates at offsets {offset} to {repeats_end - 1}: the broker took a late batch of "
+        "a frozen or disconnected instance of the mirror",
+        f"run {_resume(part)} to keep these duplicates and continue; for a copy without them, delete the target topic",
+        _keeping(part, offset, end),
+    )
+
+
+def _keeping(part: CopiedPartition, offset: int, end: int) -> CopyPosition:
+    """Return the position behind the records from `offset` to `end`, of which those outside the gaps are copies."""
+    count = sum(gap.end - gap.first for gap in part.gaps) + end - max(offset, part.position.target_offset)
+    return _at_end(part, end)._replace(target_only=part.position.target_only.joined(offset, end, count))
 
 
 def foreign_transaction(part: CopiedPartition, offset: int) -> PartitionStop:
@@ -100,6 +116,10 @@ def restamped(part: CopiedPartition) -> PartitionStop:
         f"topic {part.partition[0]} on the target cluster replaces the timestamps of records (LogAppendTime)",
         f"set message.timestamp.type=CreateTime on the target topic; {_GOES_ON}",
     )
+
+
+def restamped_sentence(part: CopiedPartition, offset: int) -> str:
+    return f"{part.target_name} has replaced the timestamps of the copies from offset {offset} on (LogAppendTime)"
 
 
 def not_authorized(part: CopiedPartition, operation: str) -> PartitionStop:

@@ -1,4 +1,4 @@
-"""A colleague repeats a restore that was killed inside its transaction."""
+"""A colleague repeats a restore of release 0.8.0 that was killed inside its transaction."""
 
 import re
 import shlex
@@ -9,8 +9,10 @@ from support.allowances import FIRST_ACL
 from support.clusters.scram_node import scram_node
 from support.command_runner import run_command
 
-from logctl.admin.restoring import guard
-from logctl.admin.restoring.transaction import RestoreTransaction
+from logctl.admin.restoring import guard, writer
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.producing.producer import ProduceOptions
+from logctl.client.producing.transactions import TransactionalProducer
 
 LOGIN = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-256 -X sasl.password=env:P"
 
@@ -45,6 +47,19 @@ def run(node, tmp_path, monkeypatch):
     return run
 
 
+def write_as_0_8_0(appender, batch):
+    """Write a batch in the restore's transaction, and stop."""
+    topic, number = appender._lane.partition
+    producer = TransactionalProducer(appender._cluster, f"logctl-restore-{topic}", ProduceOptions(), now_ms)
+    producer.init(Deadline(60))
+    lanes = producer.topic(topic, Deadline(60))
+    producer.begin()
+    for line, record in enumerate(batch.new_records()):
+        lanes.add(record, line, number)
+    producer.flush()
+    raise KeyboardInterrupt
+
+
 def killed_restore(run, name, store):
     """Leave an open transaction and temporary ACLs, and return the restore's command."""
     run("root", f"topic create {name} --partitions 1")
@@ -53,7 +68,7 @@ def killed_restore(run, name, store):
     run("root", f"topic delete {name} -y")
     restore = f"backup restore --topic {name} --store {store} -y"
     with (
-        patch.object(RestoreTransaction, "commit", side_effect=KeyboardInterrupt),
+        patch.object(writer.PartitionAppender, "_send", write_as_0_8_0),
         patch.object(guard.RestoreGuard, "interrupted"),
     ):
         run("root", restore, 130)

@@ -1,4 +1,4 @@
-"""A restore compares and appends records exactly, and commits none behind the record of another producer."""
+"""A restore compares and appends records exactly, and stops at the record of another producer."""
 
 import pytest
 from support.allowances import FIRST_ACL, LAST_ACL
@@ -10,9 +10,9 @@ from logctl.admin.restoring.batches import built_batch
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.other_producers import OtherProducer
 from logctl.admin.restoring.target import OtherRecords, TargetRecords, awaited_topic, end_offsets
-from logctl.admin.restoring.transaction import RestoreTransaction
-from logctl.admin.restoring.writer import PartitionAppender, new_producer
+from logctl.admin.restoring.writer import PartitionAppender
 from logctl.client.positions import LATEST, list_offsets
+from logctl.client.producing.exact_writer import new_producer
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.records import NewRecord
 
@@ -52,14 +52,11 @@ class Partition:
         (guard := self.guard()).close()
         return guard.appender(0, self.producer, 0)
 
-    def end(self, *, committed=False):
-        return list_offsets(self.cluster, {self.place: LATEST}, committed, self.deadline)[self.place]
+    def end(self):
+        return list_offsets(self.cluster, {self.place: LATEST}, False, self.deadline)[self.place]
 
     def records(self):
         return TargetRecords(self.cluster, self.place, (0, self.end()), self.deadline)
-
-    def await_settled(self):
-        wait_until(lambda: self.end(committed=True) == self.end(), "the end of the transaction")
 
 
 @pytest.fixture
@@ -127,55 +124,26 @@ def test_a_topic_stays_closed_after_a_failure_or_an_interruption(partition, monk
 
 class TestBrokersThatCannotCloseTopics:
     @pytest.fixture(autouse=True)
-    def brokers(self, monkeypatch, partition):
+    def brokers(self, monkeypatch):
         for module in "guard", "closing":
             monkeypatch.setattr(f"logctl.admin.restoring.{module}.honour_closed_topics", lambda *_: False)
-        yield
-        RestoreTransaction(partition.cluster, partition.name).abort(partition.deadline)
 
-    @pytest.fixture
-    def begun(self, partition):
-        """Return a guard, and its appender with one batch in an open transaction."""
-        (guard := partition.guard()).close()
-        (appender := guard.appender(0, partition.producer, 0)).append(batch(UNMERGED))
-        wait_until(partition.end, "the first batch")
-        return guard, appender
-
-    def committed_keys(self, logctl, partition):
-        partition.await_settled()
-        return logctl.keys("@ --isolation read_committed")
-
-    def test_offsets_allow_for_commit_markers(self, partition):
+    @pytest.mark.parametrize("has_conditions", [True, False], ids=["logctl", "other brokers"])
+    def test_at_most_one_batch_follows_another_producers_record(self, logctl, partition, monkeypatch, has_conditions):
+        if not has_conditions:
+            monkeypatch.setattr("logctl.wire.append_conditions.at_end", lambda _: -1)
         write(appender := partition.closed_appender(), "ab")
-        write(appender, "cd")
-        (present := partition.records()).expect(batch("abcd"))
-        assert [appender.offset_of(index) for index in range(5)] == [0, 1, 3, 4, 6]
-        assert [present.offset_of(index) for index in range(4)] == [0, 1, 3, 4]
-        (first := partition.records()).expect(batch("ab"))
-        assert first.producer is None
-
-    def test_a_record_between_two_batches_aborts_the_transaction(self, logctl, partition, begun):
         logctl.write("x")
         with pytest.raises(OtherProducer):
-            write(begun[1], "a")
-        assert self.committed_keys(logctl, partition) == "x"
-        with pytest.raises(OtherRecords):
-            partition.records().expect(batch(UNMERGED))
+            write(appender, UNMERGED, UNMERGED.upper())
+        assert logctl.keys() == "abx" + UNMERGED * (not has_conditions)
 
-    @pytest.mark.parametrize("foreign", ["", "x"])
-    def test_the_next_run_commits_only_an_undisturbed_transaction(self, logctl, partition, begun, foreign):
-        logctl.write(foreign)
-        assert partition.records().is_exhausted
-        partition.guard().resume()
-        assert self.committed_keys(logctl, partition) == (foreign or UNMERGED)
-
-    def test_a_failure_ends_the_transaction(self, partition, begun):
-        begun[0].stopped(OperationFailed("failed"))
-        partition.await_settled()
-
-    def test_an_interruption_ends_the_transaction(self, partition, begun):
-        begun[0].interrupted(is_unfinished=False)
-        partition.await_settled()
+    def test_a_run_that_another_run_has_overtaken_writes_nothing(self, logctl, partition):
+        write(overtaken := partition.closed_appender(), "ab")
+        write(partition.appender(2), "cde")
+        with pytest.raises(OperationFailed) as caught:
+            write(overtaken, "cd")
+        assert (type(caught.value), logctl.keys()) == (OperationFailed, "abcde")
 
     def test_a_producer_is_noticed_before_the_first_write(self, logctl, partition, monkeypatch):
         def offsets_before_a_write(*arguments):

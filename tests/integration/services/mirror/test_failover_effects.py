@@ -163,14 +163,34 @@ def test_a_transaction_marker_is_no_kept_record(pair: ClusterPair) -> None:
     assert previewed(a, "kept-records-passed", "resume", "marked", "--mirror", "marked") == []
 
 
-def test_groups_that_move_are_warned_of_the_commit_at_close(pair: ClusterPair) -> None:
-    options = "--mirror", "gate", "--topic", "gate", "--group", "gate"
-    pair.source.create("gate")
-    pair.source.fill("gate", 3)
+@pytest.mark.smoke
+def test_dead_letters_from_before_a_failover_or_a_restore_go_back_only_on_request(pair: ClusterPair, tmp_path) -> None:
+    def redrive(side: MirrorSide, *words: str, code: int = 0) -> int:
+        side.logctl("record", "copy", "bills-dlt", "--to-origin", "-y", *words, code=code)
+        return len(side.records("bills")[0])
+
+    def set_aside(side: MirrorSide, offsets: str) -> None:
+        side.logctl("record", "copy", "bills", "bills-dlt", "--create", "--origin-headers", "--offsets", offsets, "-y")
+
+    (a, b), allow = pair, ("--allow", "repeats-unremembered")
+    options = "--mirror", "bills", "--topic", "bills*"
+    a.create("bills")
+    a.fill("bills", 5)
+    set_aside(a, "0:0-2")
     pair.run_once(*options)
-    assert previewed(pair.target, "close-skips-records", "failover", "gate") == []
-    pair.source.logctl("record", "consume", "gate", "--group", "gate")
-    pair.run_once(*options)
-    for lost in (), ("--source-lost",):
-        (entry,) = previewed(pair.target, "close-skips-records", "failover", "gate", *lost)
-        assert "enable.auto.offset.store=false" in entry["advice"]
+    b.logctl("mirror", "failover", "bills", "--quiet-period", "1ms", "-y")
+    assert [redrive(b, code=5), redrive(b, *allow), redrive(b)] == [5, 7, 7]
+    pair.back.run_once(*options)
+    a.logctl("mirror", "failover", "bills", "--quiet-period", "1ms", "-y")
+    assert redrive(a, code=5) == 7
+
+    store = "--store", str(tmp_path)
+    b.create("notes")
+    b.fill("notes", 2)
+    b.logctl("record", "copy", "notes", "notes-dlt", "--create", "--origin-headers", "-y")
+    b.logctl("backup", "create", "--topic", "notes-dlt", *store)
+    b.logctl("record", "copy", "notes-dlt", "--to-origin", "-y")
+    b.logctl("topic", "delete", "notes-dlt", "-y")
+    b.logctl("backup", "restore", "--topic", "notes-dlt", *store, "-y")
+    b.logctl("record", "copy", "notes-dlt", "--to-origin", "-y", code=5)
+    assert len(b.records("notes")[0]) == 4

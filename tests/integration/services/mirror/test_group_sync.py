@@ -25,7 +25,7 @@ from logctl.services.mirror.model.group_sync import GroupActiveOnTarget, commit_
 from logctl.services.mirror.model.instance_status import InstanceStatus, PartitionStatus, status_records
 from logctl.services.mirror.model.mirror_maker_records import checkpoint_record
 from logctl.services.mirror.model.offset_map import Accuracy, OffsetTranslator
-from logctl.services.mirror.model.positions import PositionLog, read_positions
+from logctl.services.mirror.model.positions import PositionLog, PositionUpdate, read_positions
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, PartitionStop, StopCause
 from logctl.services.mirror.server.group_follower import GroupFollower
 
@@ -75,7 +75,7 @@ class Direction:
         chunks, positions = (self.transactions.topic(topic, patience()) for topic in topics)
         self.transactions.begin()
         offsets = []
-        for record in self.log.prepare({self.partition: update}):
+        for record in self.log.prepare({self.partition: PositionUpdate(*update)}):
             chunks.add(record, 1, 0)
             chunks.flush()
             offsets.append(chunks.tally.offsets[0][1])

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import json
+import os
 import random
+import subprocess
+import sys
 from contextlib import nullcontext
 
 import confluent_kafka
 import pytest
+from released.archives import released_program
 from support.allowances import FIRST_ACL
 from support.clusters.mirrors import PATIENCE_S, cluster_pair
 from support.waiting import wait_until
@@ -141,37 +145,45 @@ def test_a_long_search_shows_progress_and_can_be_cancelled(pair, writer):
             offsets_at_time(cluster, [("long", 0)], OLD_MS + 1, deadline)
 
 
-def copy_wave(pair, name, first):
-    """Write and copy 100 numbered records, each a day later than the one before."""
+def copy_wave(pair, name, first, release=None):
+    """Write and copy 100 numbered records, each a day later than the one before. `release`: its variables."""
     if first == 0:
         pair.source.create(name, 1, KEPT)
     days = range(first, first + 100)
     pair.source.produce(name, (NewRecord(None, b"%d" % day, (), OLD_MS + (day - 200) * DAY_MS) for day in days))
-    pair.run_once("--mirror", name, "--topic", name)
+    command = [sys.executable, "-P", "-m", "logctl", *pair.run_words("--once", "--mirror", name, "--topic", name)]
+    done = subprocess.run(command, env=os.environ | (release or {}), capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
 
 
 def effects(pair, name, *options):
     """Return the fields of what a failover says about other clients, by kind."""
     plan = items(pair.target, "mirror", "failover", name, "--dry-run", *options)
-    kinds = "aborted-records", "time-search-early", "unknown"
+    kinds = "time-search-early", "unknown"
     return {entry["kind"]: entry["fields"] for entry in plan.get("consequences", ()) if entry["kind"] in kinds}
 
 
-def test_a_copy_is_searched_like_its_source_and_its_effects_on_other_clients_are_reported(pair, writer):
-    copy_wave(pair, "days", 0)
-    assert effects(pair, "days") == effects(pair, "days", "--source-lost") == {}
-    copy_wave(pair, "days", 100)
+def test_other_clients_search_a_copy_like_its_source(pair):
+    for first in 0, 100:
+        copy_wave(pair, "new", first)
+    assert effects(pair, "new") == effects(pair, "new", "--source-lost") == {}
+
+
+def test_a_copy_with_markers_is_searched_like_its_source_and_other_clients_are_warned(pair, writer, tmp_path):
+    release = released_program("v0.8.0", tmp_path)
+    for first in 0, 100:
+        copy_wave(pair, "days", first, release)
     assert effects(pair, "days") == {"time-search-early": {"topics": {"days": 100}}}
     writer.begin_transaction()
     write(writer, "days", 0, [OLD_MS + 51 * DAY_MS] * 7)
     writer.abort_transaction(PATIENCE_S)
     copy_wave(pair, "days", 200)
-    aborted = {"aborted-records": {"topics": {"days": 7}, "is_complete": True}}
-    assert effects(pair, "days") == {**aborted, "time-search-early": {"topics": {"days": 200}}}
-    assert effects(pair, "days", "--source-lost") == {**aborted, "time-search-early": {"topics": {"days": None}}}
+    assert effects(pair, "days") == {"time-search-early": {"topics": {"days": 200}}}
+    assert effects(pair, "days", "--source-lost") == {"time-search-early": {"topics": {"days": None}}}
     verified = pair.target.logctl("mirror", "verify", "days", "-o", "json")
-    reported = {entry["kind"]: entry["fields"] for entry in json.loads(verified.out)["client_effects"]}
-    assert (reported, "read_committed" in verified.err) == (effects(pair, "days"), True)
+    assert {entry["kind"]: entry["fields"] for entry in json.loads(verified.out)["client_effects"]} == effects(
+        pair, "days"
+    )
 
     time = f"@{OLD_MS + 50 * DAY_MS}"
     for side, gaps in ((pair.source, 0), (pair.target, 10)):

@@ -20,7 +20,7 @@ from logctl.services.mirror.admin.verify.fetching import FetchedLog
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import control_topic, offsets_topic, positions_topic
-from logctl.services.mirror.model.positions import PositionLog
+from logctl.services.mirror.model.positions import PositionLog, PositionUpdate
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
 from logctl.wire.records import NewRecord
 
@@ -65,7 +65,9 @@ def claim_copy(pair, name, runs):
     log = PositionLog()
     log.prepare(
         {
-            (name, number): (CopyPosition(*ids, run.source_offset + run.length, run.target_offset + run.length), [run])
+            (name, number): PositionUpdate(
+                CopyPosition(*ids, run.source_offset + run.length, run.target_offset + run.length), [run]
+            )
             for number, run in enumerate(runs)
         }
     )

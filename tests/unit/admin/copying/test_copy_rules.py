@@ -69,8 +69,8 @@ def test_unexamined_records_count_once_they_are_committed_and_fail_the_copy(monk
     copy_run = run._CopyRun(SimpleNamespace(deadline=None, timeout_s=1, allowed=set()), Mock(), COPY)
     assert not list(copy_run._remains())
     copy_run._unexamined = [(1, offset, "unreadable") for offset in (3, 4, 5)]
+    copy_run._writer, copy_run._intent_text = Mock(), lambda _: ""
     copy_run._store({1: 5})
-    copy_run._store({1: 9})
     [(found, fails)] = copy_run._remains()
     assert (found.kind, found.fields["records"], fails) == ("records-not-examined", 2, True)
     copy_run._session.allowed.add(found.kind)

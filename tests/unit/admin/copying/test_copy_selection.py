@@ -26,7 +26,9 @@ def scanned(monkeypatch, records, search=None, at_most=None, finds_origins=False
     fix_results(monkeypatch, selections, BatchReader=reader, ranges={place: Range(0, end)})
     monkeypatch.setattr(selections, "committed_reader", lambda session, topic, spans: spans[0])
     monkeypatch.setattr(
-        selections, "batch_records", lambda span: [(0, records[at : at + 3]) for at in range(span[1], span[2], 3)]
+        selections,
+        "headed_records",
+        lambda span: [(0, records[at : at + 3], Mock(producer_epoch=0)) for at in range(span[1], span[2], 3)],
     )
     found = selections.CopySelection(offline_session(), "t", ConsumeOptions(), None)
     reading = RecordReading(ClusterTarget(properties=("logctl.mask=value:$.pin",)), ConnectionSettings(()))

@@ -13,8 +13,8 @@ from logctl.admin.journal.journal import _error_entry
 from logctl.admin.restoring.denials import other_writers, temporary_rules
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.admin.restoring.left_closed import ClosedTopic, with_stopped_plan
+from logctl.admin.restoring.left_transaction import blocked_partitions
 from logctl.admin.restoring.other_producers import OtherProducer
-from logctl.admin.restoring.transaction import blocked_partitions
 from logctl.common.advice import advising
 from logctl.common.errors import Unsupported
 from logctl.wire.closed_topics import SEAL_SETTINGS

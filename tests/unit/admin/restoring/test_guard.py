@@ -11,7 +11,6 @@ from logctl.admin.configs.closing_marker import marked
 from logctl.admin.restoring import denials, guard
 from logctl.admin.restoring.guard import Protection, RestoreGuard
 from logctl.admin.restoring.interim import UNFINISHED_SIGN
-from logctl.admin.restoring.transaction import RestoreTransaction
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.wire.access_control import AclOperation
 
@@ -24,20 +23,20 @@ def temporary_acls(topic):
     ]
 
 
-def resumed(monkeypatch, configs, acls=(), offsets=(9, 9), *, by_transactions=False, may_alter=True):
+def resumed(monkeypatch, configs, acls=(), offsets=(9, 9), *, may_alter=True):
     """Return a resumed guard and its warnings. `offsets`: the last stable offset, the end, and the former again."""
     topic, warnings, readings = SimpleNamespace(configs=configs), [], iter(offsets)
     fix_results(
         monkeypatch,
         guard,
-        choose_protection=Protection(by_transactions=by_transactions),
+        choose_protection=Protection(),
         awaited_topic=topic,
         observe_topics=SimpleNamespace(topics={"orders": topic}),
         places_of=[PLACE],
     )
     fix_results(monkeypatch, denials, visible_rules=list(acls))
     monkeypatch.setattr(denials, "has_cluster_right", lambda _, right, __: may_alter or right == AclOperation.DESCRIBE)
-    monkeypatch.setattr(guard, "list_offsets", lambda *_: {PLACE: next(readings)})
+    monkeypatch.setattr(guard, "list_offsets", lambda *_: {PLACE: next(readings, 9)})
     found = RestoreGuard(Mock(warn_operator=warnings.append, client=Mock(principal="User:me")), "orders", Mock())
     found.resume()
     return found, warnings
@@ -61,18 +60,15 @@ def test_the_producers_of_an_open_unfinished_topic_must_stay_stopped(monkeypatch
     assert ["must stay stopped" in warning for warning in warnings] == [True]
 
 
-@pytest.mark.parametrize(
-    ("offsets", "by_transactions", "take_overs"),
-    [((9, 9), False, 0), ((5, 9, 9), False, 0), ((5, 9, 5), False, 1), ((5, 9, 5), True, 1)],
-)
-def test_only_a_transaction_that_stays_open_is_ended_and_only_once(monkeypatch, offsets, by_transactions, take_overs):
-    requests = fix_results(monkeypatch, RestoreTransaction, take_over=None)
-    resumed(monkeypatch, {}, offsets=offsets, by_transactions=by_transactions)
-    assert requests.take_over.call_count == take_overs
+@pytest.mark.parametrize(("offsets", "ends"), [((9, 9), 0), ((5, 9, 9), 0), ((5, 9, 5), 1)])
+def test_only_a_transaction_that_stays_open_is_ended(monkeypatch, offsets, ends):
+    requests = fix_results(monkeypatch, guard, end_left_transaction=None)
+    resumed(monkeypatch, {}, offsets=offsets)
+    assert requests.end_left_transaction.call_count == ends
 
 
 def test_a_user_who_may_not_end_the_left_transaction_learns_the_grant(monkeypatch):
-    fix_results(monkeypatch, RestoreTransaction, take_over=Raised(AccessDenied("denied")))
+    fix_results(monkeypatch, guard, end_left_transaction=Raised(AccessDenied("denied")))
     with pytest.raises(AccessDenied) as caught:
         resumed(monkeypatch, {}, offsets=(5, 9, 5))
     assert commands_in(caught.value.hint)[0].startswith("acl grant --principal User:me --transactional-id ")

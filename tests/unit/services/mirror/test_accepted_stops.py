@@ -10,7 +10,6 @@ from logctl.services.mirror.admin import resume
 from logctl.services.mirror.model.control_json import stop_to_json
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.services.mirror.server import single_pass
-from logctl.services.mirror.server.copier import Copier
 
 PLACE = ("orders", 0)
 
@@ -42,19 +41,6 @@ def test_resume_fails_only_if_the_partition_has_another_stop(monkeypatch, accept
         fixed_session(), {"mirror": "dr", "stops": [[*PLACE, stop_to_json(accepted)]]}, False
     )
     assert any(isinstance(outcome, OperationFailed) for outcome in outcomes.values()) == fails
-
-
-@pytest.mark.parametrize(
-    ("accepted", "checked", "resumed"),
-    [(EXPIRED, None, EXPIRED.resumed), (FOREIGN, MORE_FOREIGN, MORE_FOREIGN.resumed), (FOREIGN, None, None)],
-)
-def test_the_copier_continues_at_the_accepted_position_or_behind_the_newest_foreign_record(accepted, checked, resumed):
-    part = SimpleNamespace(stop=accepted, resumed=None, is_accepted=lambda _: True)
-    copier = SimpleNamespace(
-        _release=lambda _: None, _change=lambda _: None, _run_check=lambda _: setattr(part, "stop", checked)
-    )
-    Copier._resume(copier, part, accepted)
-    assert part.resumed == resumed
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,6 @@ from logctl.wire.messages.fetch import AbortedTransaction, PartitionData
 from logctl.wire.records import (
     COMPRESSION_MASK,
     HEADER_BYTES,
-    TRANSACTIONAL,
     NewRecord,
     Record,
     build_batch,
@@ -114,7 +113,7 @@ def test_any_log_is_copied_as_a_consumer_decodes_it(seed: int) -> None:
         for batch in batches:
             header = check_batch(batch.stamp(7, 1, 0))
             assert header.length == len(batch.data) <= limit_bytes
-            assert header.attributes & ~COMPRESSION_MASK == TRANSACTIONAL
+            assert header.attributes & ~COMPRESSION_MASK == 0
             assert [record.offset for record in iter_records(batch.data)] == list(range(batch.count))
             assert (header.base_offset, header.last_offset_delta) == (0, batch.count - 1)
             assert header.max_timestamp == batch.max_timestamp_ms == max(one.timestamp for one in copied([batch]))

@@ -7,11 +7,10 @@ import pytest
 from support.fakes.fixed_results import commands_in, fix_results, fixed_session, offline_session
 
 from logctl.admin.changes.consequence import warning
-from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.operation import Plan
 from logctl.common.errors import UsageError
 from logctl.services.mirror.admin import (
     account_schemas,
-    client_effects,
     failover,
     finding,
     record_schemas,
@@ -67,13 +66,6 @@ def test_a_failover_warns_of_schemas_until_the_mirror_has_stopped(monkeypatch, s
     fix_results(monkeypatch, record_schemas, schema_warnings=[doubt := warning("schemas-in-doubt", "schemas")])
     [plan] = failover.FailOverMirror(is_source_lost=True).resolve(fixed_session())
     assert (doubt in plan.consequences) == (stage is failover.FailoverStage.ACTIVE)
-
-
-@pytest.mark.parametrize(("groups", "count"), [([], 0), (["app"], 1)])
-def test_a_failover_warns_of_consumers_only_if_it_moves_groups(monkeypatch, groups, count):
-    fix_results(monkeypatch, client_effects, read_mirror=Mock(), client_effects=[])
-    step = Step("mirror.move_groups", "", {"mirror": "dr", "groups": groups, "source_lost": True})
-    assert len(list(client_effects.failover_consequences(Plan("", steps=(step,)), fixed_session()))) == count
 
 
 @pytest.mark.parametrize(("finished", "named"), [("", []), ("m1", ["m2", "m3"]), ("m1 m2 m3", [])])

@@ -187,6 +187,8 @@ def test_a_local_retention_does_not_exceed_the_released_retention() -> None:
         ("r-1 m90", 0),
         ("r70 m20 r-1 m30 r70 m60", 4),
         ("n10 n70 m20", 1),
+        ("n10 n999 n20 n999 n70", 3),
+        ("n10 n-1 n20 m30", 1),
         ("r10 m90 r10 m90 r10 m90 r10 m90", 6),
     ],
 )

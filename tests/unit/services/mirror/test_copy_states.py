@@ -178,11 +178,13 @@ def test_an_urgent_round_does_not_wait_for_the_interval():
 def copier_with(monkeypatch, position, checked):
     """Return a copier and its partition. `checked`: the stop that a check of the target finds now."""
     part = CopiedPartition(PLACE, MirroredTopic("orders", "orders", b"s", b"t", 1, 1000), position, None)
-    fix_results(monkeypatch, copier, check_targets=({part: checked}, None))
+    fix_results(monkeypatch, copier, check_targets=({part: checked}, None, {}))
     fix_results(monkeypatch, copier.Copier, _release=None)
     found = object.__new__(copier.Copier)
-    vars(found).update(_target=None, _write_problems={}, _changed=set(), _began_s=None)
-    found._transaction, found._reader = SimpleNamespace(deadline=lambda: None), SimpleNamespace(assign=lambda _: None)
+    vars(found).update(
+        _target=None, _write_problems={}, _changed=set(), _unchecked=set(), _limits=copier.CopierLimits()
+    )
+    part.identity, found._reader = (7, 0), SimpleNamespace(assign=lambda _: None)
     return found, part
 
 
@@ -199,7 +201,7 @@ def test_the_copier_resumes_behind_the_foreign_records_that_came_since_the_accep
 @pytest.mark.parametrize(("stored_id", "is_stored_again"), [(b"t", False), (b"deleted", True)])
 def test_the_position_of_a_new_target_topic_is_stored_without_a_batch(monkeypatch, stored_id, is_stored_again):
     found, part = copier_with(monkeypatch, CopyPosition(b"s", b"t", 0, 0), None)
-    found._log = SimpleNamespace(position=lambda _: CopyPosition(b"s", stored_id, 0, 0))
+    found._log = SimpleNamespace(position=lambda _: CopyPosition(b"s", stored_id, 0, 0), intent=lambda _: None)
     found._run_check([part])
     assert (part in found._changed) == is_stored_again
 

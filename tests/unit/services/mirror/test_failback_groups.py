@@ -112,14 +112,14 @@ def fix_site(monkeypatch, group, site):
     """The target alone has the offsets 10 to 19. `seen`: the group's last offset in the reversed mirror's record."""
     site = {"written": (), "first": 0, "sampled": ["record"], "copied": ["orders"], "failures": []} | site
     own = {("app", PLACE): GroupRecord(50, written=site["written"])} if site.get("stored", True) else {}
+    position = CopyPosition(b"", b"", 60, site.get("end", 30), target_only=UnmatchedRecords(10, 20, 10))
     monkeypatch.setattr(kept_records, "group_records", lambda control: control)
     fix_results(
         monkeypatch,
         kept_records,
         failovers_in=[("source" if "seen" in site else None, BACK, site["copied"])],
-        read_positions={
-            PLACE: CopyPosition(b"", b"", 60, site.get("end", 30), target_only=UnmatchedRecords(10, 20, 10))
-        },
+        read_positions={PLACE: position},
+        read_stored={PLACE: SimpleNamespace(position=position, gaps=site.get("gaps", ()))},
         read_mirror=("back", BACK, own),
         read_control={("app", PLACE): GroupRecord(site.get("seen"))},
         plan_groups=SimpleNamespace(translations=[group], failures=site["failures"]),

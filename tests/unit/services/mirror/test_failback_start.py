@@ -5,49 +5,60 @@ from types import SimpleNamespace
 import pytest
 from support.fakes.fixed_results import commands_in, fix_results, fixed_session, listed_topic
 
+from logctl.client.positions import Range
 from logctl.services.mirror.admin import translate
 from logctl.services.mirror.model import failback
 from logctl.services.mirror.model.control import MirrorPhase
+from logctl.services.mirror.model.copy_intent import CopyIntent
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.failback import _after_trim
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
+from logctl.services.mirror.model.positions import StoredPosition
 from logctl.services.mirror.model.progress import CopyPosition, UnmatchedRecords
+from logctl.services.mirror.model.run_tree import RunTree
 
 FIRST = CopyPosition(b"s" * 16, b"t" * 16, 50, 30, timestamp_ms=1000)
 
 
-@pytest.mark.parametrize(("start", "source_offset"), [(0, 50), (50, 50), (51, 51), (52, 50), (900, 50)])
-def test_a_failback_passes_over_a_deleted_marker_but_not_over_deleted_records(start, source_offset):
-    """A position before the partition's start makes the copier stop and report the loss."""
-    assert _after_trim(FIRST, start) == FIRST._replace(source_offset=source_offset)
-
-
-def test_a_partition_without_a_copy_has_no_marker_to_pass_over():
-    first = FIRST._replace(timestamp_ms=-1)
-    assert _after_trim(first, 51) == first
-
-
-@pytest.mark.parametrize(("start", "records"), [(9, 3), (10, 0)])
-def test_records_that_only_the_source_had_count_until_all_are_deleted(start, records):
-    first = FIRST._replace(source_only=UnmatchedRecords(7, 10, 3))
-    assert _after_trim(first, start).source_only.records == records
-
-
-@pytest.mark.parametrize(("start", "source_offset"), [(None, 30), (31, 31)])
-def test_a_failback_starts_where_the_first_mirror_ended_unless_that_marker_is_deleted(
-    monkeypatch, start, source_offset
-):
+def failback_start(monkeypatch, start, intent, **fields):
+    """Return the first position behind a mirror that has ended at the offset 30 of its target."""
     topic = listed_topic("orders")
+    end = StoredPosition(FIRST._replace(source_topic_id=topic.topic_id, **fields), RunTree(), intent=intent)
     fix_results(
         monkeypatch,
         failback,
         read_control=SimpleNamespace(phase=MirrorPhase(5)),
-        read_positions={("orders", 0): FIRST._replace(source_topic_id=topic.topic_id, timestamp_ms=0)},
+        read_stored={("orders", 0): end},
         edges=SimpleNamespace(first=SimpleNamespace(of=lambda _: [start])),
     )
     cluster, definition = fixed_session(topic).cluster, MirrorDefinition("back", "", "", "b", "a", reverses="out")
     [first] = failback.first_positions(cluster, cluster, definition, None).values()
+    return first
+
+
+@pytest.mark.parametrize(
+    ("start", "intent", "timestamp_ms", "source_offset"),
+    [
+        pytest.param(None, None, 0, 30, id="unknown start"),
+        pytest.param(31, None, 0, 31, id="the marker of 0.8.0"),
+        pytest.param(32, None, 0, 30, id="a record behind that marker"),
+        pytest.param(31, None, -1, 30, id="no copy, so no marker"),
+        pytest.param(31, CopyIntent(7, 0, 30, 30), 0, 30, id="a record behind the last copy"),
+        pytest.param(33, CopyIntent(7, 0, 30, 33), 0, 33, id="offsets that had no records"),
+    ],
+)
+def test_a_failback_passes_over_deleted_markers_but_not_over_deleted_records(
+    monkeypatch, start, intent, timestamp_ms, source_offset
+):
+    """A position before the partition's start makes the copier stop and report the loss."""
+    first = failback_start(monkeypatch, start, intent, timestamp_ms=timestamp_ms)
     assert (first.source_offset, first.target_offset) == (source_offset, 50)
+
+
+@pytest.mark.parametrize(("start", "gaps", "records"), [(9, [], 3), (10, [], 0), (10, [Range(20, 22)], 5)])
+def test_records_that_only_the_source_had_count_until_all_are_deleted(monkeypatch, start, gaps, records):
+    intent = CopyIntent(7, 0, 30, 30, gaps=gaps)
+    first = failback_start(monkeypatch, start, intent, target_only=UnmatchedRecords(7, 10, 3))
+    assert first.source_only.records == records
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 
 from logctl.services.mirror.model import run_tree
 from logctl.services.mirror.model.offset_map import Accuracy, Translation, find_offset, runs_from
-from logctl.services.mirror.model.positions import PositionLog, decode_position
+from logctl.services.mirror.model.positions import PositionLog, PositionUpdate, decode_position
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, UnmatchedRecords
 from logctl.services.mirror.model.run_tree import SOURCE, TARGET, decode_chunk
 from logctl.services.mirror.model.state_reader import UnreadableMirrorState
@@ -30,12 +30,11 @@ class Stored:
         self.reads = 0
 
     def commit(self, position, runs=(), *, aborts=False):
-        records = self.log.prepare({PARTITION: (position, runs)})
+        records = self.log.prepare({PARTITION: PositionUpdate(position, runs)})
         offsets = range(self.end, self.end + 2 * len(records), 2)  # other instances write in between
         self.end = offsets.stop
         [record] = self.log.position_records(offsets)
         if aborts:
-            self.log.aborted()
             return
         self.log.committed()
         self.position, self.value = position, record.value
@@ -218,4 +217,4 @@ def test_a_damaged_position_is_read_or_refused_by_name(small_chunks):
             refused += "orders:3" in error.message
     assert refused > 100
     with pytest.raises(UnreadableMirrorState, match="unknown format version"):
-        decode_position("positions", KEY, b"\1" + stored.value[1:])
+        decode_position("positions", KEY, b"\2" + stored.value[1:])

@@ -79,8 +79,6 @@ def test_a_failover_names_what_a_share_group_without_start_offsets_meets_on_the_
     unstarted = entry(SharePosition(-1, -1, None))._replace(target=OffsetAndMetadata(7))
     [warning] = share_warnings([unstarted], COMMITTED)
     assert "only on the target" in warning.message
-    [warning] = share_warnings([], {"jobs": {"share.auto.offset.reset": "earliest"}, "other": {}})
-    assert "group jobs would" in warning.message
 
 
 def test_a_group_that_the_target_cannot_hold_is_stored_but_not_moved() -> None:

@@ -75,7 +75,7 @@ class VerifiedSource(OfCluster):
     account: ListedAccount
     client_effects: Annotated[
         list[ListedConsequence],
-        "what the mirror's transactions do to other clients of the target: aborted-records, time-search-early",
+        "what transaction markers in the copies do to other clients of the target: time-search-early",
     ]
 
 

@@ -141,7 +141,7 @@ class PartitionVerifier:
         self._mirror = verified.mirror
         self._is_failed_over = verified.mirror.control.phase.is_failed_over
         self._is_copying = is_copying(verified.mirror.control)
-        self._foreign = ForeignRecords(session.cluster, verified.mirror.name)
+        self._foreign = ForeignRecords(session.cluster, verified.mirror.definition)
         self._partitions, self._begun = partitions, 0
         self._unreachable: Unreachable | None = None
         self._purged: set[TopicPartition] = set()
@@ -255,8 +255,8 @@ class PartitionVerifier:
         if log is None:
             lower(row, "incomplete", "the partition does not exist on the target cluster")
             return
-        offset = first_record(log, copied[1], log.held.end)
-        if offset is not None and self._foreign.is_foreign(partition, offset, self._deadline()):
+        offset = self._foreign.first_foreign(partition, log, Range(copied[1], log.held.end), self._deadline())
+        if offset is not None:
             problem = f"the target has records from offset {offset} on that the mirror did not write"
             tail = tail_records(log, offset, log.held.end)
             difference = RecordDifference("extra", copied[0], offset)

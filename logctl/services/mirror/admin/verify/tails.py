@@ -7,14 +7,16 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition
+from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.verify.logs import NO_MORE, ComparedLog
 from logctl.services.mirror.model.control import read_control
+from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import is_reversal, opposite_mirrors
 from logctl.services.mirror.model.offset_map import OffsetTranslator
 from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.settlement import written_behind
 
 
 class TailRecords(NamedTuple):
@@ -39,24 +41,31 @@ def first_record(log: ComparedLog, start: int, end: int) -> int | None:
 
 
 class ForeignRecords:
-    """Separates other producers' records from copies that the mirror has committed since its positions were read."""
+    """Separates other producers' records from copies that the mirror has written since its positions were read."""
 
-    def __init__(self, target: Cluster, name: str) -> None:
-        self._target, self._name = target, name
-        self._newest = OffsetTranslator(target, name)
+    def __init__(self, target: Cluster, definition: MirrorDefinition) -> None:
+        self._target, self._definition = target, definition
+        self._newest = OffsetTranslator(target, definition.name)
 
-    def is_foreign(self, partition: TopicPartition, target_offset: int, deadline: Deadline) -> bool:
-        """`target_offset`: of a committed record. A position is committed with its copies, so a position that is read
-        after the record lies behind each copy. After a failover the applications write to the target."""
-        if not self._has_passed(partition, target_offset):
+    def first_foreign(self, partition: TopicPartition, log: ComparedLog, span: Range, deadline: Deadline) -> int | None:
+        """Return the offset of the first committed record in `span` that is no copy. An intent is committed before its
+        records, so a position that is read after a record covers each copy. After a failover, no record is foreign."""
+        if first_record(log, *span) is None:
+            return None
+        if self._position_offset(partition) < span.end:
             self._newest.refresh(deadline, settled=True)
-        if self._has_passed(partition, target_offset):
-            return False
-        return not read_control(self._target, self._name, deadline).phase.is_failed_over
+        start, stored = max(span.first, self._position_offset(partition)), self._newest.stored(partition)
+        found = written_behind(self._target, self._definition, {partition: stored} if stored else {}, deadline)
+        for first, end in (*(found[partition].spans if found else ()), (span.end, span.end)):
+            if (offset := first_record(log, start, min(first, span.end))) is not None:
+                is_over = read_control(self._target, self._definition.name, deadline).phase.is_failed_over
+                return None if is_over else offset
+            start = end
+        return None
 
-    def _has_passed(self, partition: TopicPartition, target_offset: int) -> bool:
+    def _position_offset(self, partition: TopicPartition) -> int:
         position = self._newest.position(partition)
-        return position is not None and position.target_offset > target_offset
+        return 0 if position is None else position.target_offset
 
 
 class CopiedBack(NamedTuple):
