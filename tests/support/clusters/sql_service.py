@@ -25,6 +25,7 @@ from logctl.client.positions import BEGINNING, END, ranges
 from logctl.client.producing.producer import ProduceOptions
 from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster
+from logctl.client.service_records import is_query_outbox
 from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, QueryStatus
@@ -43,6 +44,11 @@ class SqlTopics:
         self.admin = Librdkafka(address)
         for topic in FIELDS:
             self.admin.create(topic, partitions, {})
+        with self.cluster() as cluster:  # Apache Kafka lists a new topic a moment later
+            wait_until(
+                lambda: all(one.partitions for one in cluster.refresh(Deadline(PATIENCE_S), FIELDS).topics),
+                "the topics",
+            )
         self.sql(" ".join(declarations()))
 
     def client(self) -> Client:
@@ -109,7 +115,7 @@ class SqlTopics:
     def changelogs(self) -> set[str]:
         with self.cluster() as cluster:
             topics = cluster.refresh(Deadline(PATIENCE_S), None).topics
-        return {topic.name for topic in topics if topic.name.startswith(CHANGELOG_PREFIX)}
+        return {one.name for one in topics if one.name.startswith(CHANGELOG_PREFIX) and not is_query_outbox(one.name)}
 
     def records(self, topic: str) -> list[tuple[bytes | None, bytes | None]]:
         """The committed keys and values."""

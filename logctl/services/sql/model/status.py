@@ -19,6 +19,8 @@ ELECTION_GROUP: Final = "logctl-sql"
 """The only member of this group is the instance that runs the queries."""
 CHANGELOG_PREFIX: Final = "_logctl_changelog_"
 """Before a query's id. A changelog holds the inputs' data, so an ACL for the prefix `_logctl_sql` must not open it."""
+OUTBOX_SUFFIX: Final = "_outbox"
+"""Behind the name of a changelog: the topic with the results that the query is about to write."""
 CHANGELOG_OPERATIONS: Final = ("create", "read", "write", "describe-configs", "delete")
 BROKER_TIME: Final = {"message.timestamp.type": "LogAppendTime"}
 """The setting of the service's own topics: they take records whatever the writer's clock says."""

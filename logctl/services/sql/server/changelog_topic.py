@@ -3,6 +3,8 @@
 The topic has one partition and no retention. An entry is split into records with the keys `STEP:PART/PARTS`, which are
 written in the transaction of their step. The records before the last complete snapshot are deleted.
 
+The query's outbox topic (results.py) has the same form.
+
 The local state is enough to run a query. So a query goes on without a topic that it may not use, and begins a new
 changelog when the topic has lost records. Only a restore depends on the topic.
 """
@@ -34,7 +36,14 @@ from logctl.services.sql.model.saved_state import (
     joined_entries,
     next_digest,
 )
-from logctl.services.sql.model.status import BROKER_TIME, CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, changelog_grant, named
+from logctl.services.sql.model.status import (
+    BROKER_TIME,
+    CHANGELOG_OPERATIONS,
+    CHANGELOG_PREFIX,
+    OUTBOX_SUFFIX,
+    changelog_grant,
+    named,
+)
 from logctl.services.sql.server.commits import TIMEOUT_S
 from logctl.services.sql.server.problems import QueryProblem, StateLost
 from logctl.wire import errors
@@ -187,8 +196,22 @@ class ChangelogTopic:
         offset = committed.needed.offset
         if offset > (self.offsets().first if repeats else self._trimmed_offset):
             self._trimmed_offset = offset
-            with suppress(LogctlError):
-                delete_records(self._cluster, {(self.name, 0): offset}, Deadline(_TRIM_S, whole=self._lifetime))
+            self.delete_before(offset)
+
+    def delete_before(self, offset: int) -> None:
+        """Delete records, if the cluster allows that."""
+        with suppress(LogctlError):
+            delete_records(self._cluster, {(self.name, 0): offset}, Deadline(_TRIM_S, whole=self._lifetime))
+
+    def last_entry(self, topic_id: str | None, step: int) -> bytes | None:
+        """Return the last entry of a step, or None if the topic is another topic or has none. Raises AccessDenied."""
+        if self._current_id(self._deadline()) != topic_id:
+            return None
+        records, entry = self._records(*self.offsets()), None
+        with closing(records), suppress(EntriesMissing):
+            while True:
+                [entry] = joined_entries(records, step, step)
+        return entry
 
     # -- reading it back ---------------------------------------------------------------------------------------------
 
@@ -246,12 +269,14 @@ class ChangelogTopic:
 
 
 def changelog_query_ids(cluster: Cluster, deadline: Deadline) -> set[str]:
-    """Return the ids of the queries that have a changelog topic."""
+    """Return the ids of the queries that have a changelog topic or an outbox topic."""
     names = (topic.name for topic in cluster.refresh(deadline, None).topics)
-    return {name.removeprefix(CHANGELOG_PREFIX) for name in names if name.startswith(CHANGELOG_PREFIX)}
+    owners = (name.removeprefix(CHANGELOG_PREFIX) for name in names if name.startswith(CHANGELOG_PREFIX))
+    return {owner.removesuffix(OUTBOX_SUFFIX) for owner in owners}
 
 
 def delete_changelogs(cluster: Cluster, query_ids: Collection[str], deadline: Deadline) -> list[LogctlError]:
     """Return the refusals."""
-    refusals = delete_topics(cluster, [CHANGELOG_PREFIX + query_id for query_id in sorted(query_ids)], deadline)
+    names = [CHANGELOG_PREFIX + query_id + suffix for query_id in sorted(query_ids) for suffix in ("", OUTBOX_SUFFIX)]
+    refusals = delete_topics(cluster, names, deadline)
     return [error for error in refusals.values() if error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION"]

@@ -3,9 +3,9 @@
 Theory of operation
 -------------------
 A step commits twice: first its state, its checkpoint and its outbox on the local disk, then the checkpoint and the
-outbox (the results and the changelog's entry) in one Kafka transaction. Kafka's checkpoint is the truth. It is stored
-as the metadata of the group's offsets: each partition has its own progress, and the first partition also has the fields
-of the whole query.
+outbox (the results and the changelog's entry) in Kafka, all or nothing (results.py). Kafka's checkpoint is the truth.
+It is stored as the metadata of the group's offsets: each partition has its own progress, and the first partition also
+has the fields of the whole query.
 
 Each checkpoint has a random token, and holds its predecessor's. Step numbers would not do: two instances can each take
 a step 6, with different records.
@@ -72,7 +72,8 @@ class QueryTotals(NamedTuple):
 class QueryCheckpoint(NamedTuple):
     """`sink_id`: the id of the topic that has the results. Only a query that began with version 1 has a
     `fingerprint`, until its changelog is complete: a rebuild from the inputs must reproduce the fingerprint.
-    `sink_partitions`: how many of that topic's partitions get results; 0 until the query has run."""
+    `sink_partitions`: how many of that topic's partitions get results; 0 until the query has run. `pending`: the id of
+    the outbox topic, while that has a next step whose results may be written in part."""
 
     partitions: Mapping[TopicPartition, PartitionProgress]
     sink_id: str
@@ -84,6 +85,7 @@ class QueryCheckpoint(NamedTuple):
     totals: QueryTotals = QueryTotals()
     changelog: ChangelogPosition | None = None
     sink_partitions: int = 0
+    pending: str | None = None
 
     @property
     def offsets(self) -> dict[TopicPartition, int]:
@@ -143,8 +145,9 @@ def checkpoint_of(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> QueryC
             partition: PartitionProgress(*(int(document[name]) for name in PartitionProgress._fields))
             for partition, document in documents.items()
         }
-        fields = {name: head[name] for name in QueryCheckpoint._fields if name not in ("changelog", "sink_partitions")}
-        fields["sink_partitions"] = int(head.get("sink_partitions", 0))
+        later = "changelog", "sink_partitions", "pending"
+        fields = {name: head[name] for name in QueryCheckpoint._fields if name not in later}
+        fields |= {"sink_partitions": int(head.get("sink_partitions", 0)), "pending": head.get("pending")}
         later_totals = {name: head[name] for name in _LATER_TOTALS if name in head}
         fields |= {"partitions": partitions, "totals": QueryTotals(**head["totals"], **later_totals)}
         fields["fingerprint"] = head["fingerprint"] and _FINGERPRINT.read(head["fingerprint"])

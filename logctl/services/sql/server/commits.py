@@ -140,6 +140,13 @@ class QueryCommitter:
             return min(checkpoint.sink_partitions, partitions_count)
         return partitions_count
 
+    def check_results(self, checkpoint: QueryCheckpoint) -> int:
+        """Raise unless results may be written now, and return the number of partitions that get them."""
+        partitions_count = self.check_sink(checkpoint)
+        self._check_mirrors()
+        self._input_pause = Deadline(_INPUT_PAUSE_S)
+        return partitions_count
+
     def _check_mirrors(self) -> None:
         """Raises if a mirror brings the results of the query's unread input. Not cancelled with the lifetime."""
         if not (self._input_pause.expired or self._mirror_check.expired):
@@ -170,25 +177,33 @@ class QueryCommitter:
     def commit(
         self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = (), changelog: Sequence[NewRecord] = ()
     ) -> None:
-        """`records`: the results. Unchanged offsets are committed only as often as their retention requires."""
-        offsets, is_renewal = offsets_of(checkpoint), self.is_renewal_due
-        changed = {key: found for key, found in offsets.items() if is_renewal or found != self._committed.get(key)}
-        partitions_count = 0
-        if records:
-            partitions_count = self.check_sink(checkpoint)
-            self._check_mirrors()
+        """`records`: results that are written in the transaction."""
+        partitions_count = self.check_results(checkpoint) if records else 0
         self._transactions.begin()
         with self._transactions.aborting():
             if records:
                 self._produce(records, partitions_count)
-            for number, record in enumerate(changelog, 1):
-                self._transactions.topic(self._query.changelog_topic, Deadline(TIMEOUT_S)).add(record, number, 0)
-            self._transactions.flush()
-            self._send_offsets(changed)
-            self._transactions.commit()
+            self._end(checkpoint, self._query.changelog_topic, changelog)
+
+    def mark_pending(self, topic_id: str | None, topic: str = "", records: Sequence[NewRecord] = ()) -> None:
+        """Commit the committed checkpoint again, with this mark and these records of the outbox topic."""
+        committed = checkpoint_of(self._committed)
+        assert committed is not None, "a run commits its checkpoint before its first step"
+        self._transactions.begin()
+        with self._transactions.aborting():
+            self._end(committed._replace(pending=topic_id), topic, records)
+
+    def _end(self, checkpoint: QueryCheckpoint, topic: str, records: Sequence[NewRecord]) -> None:
+        """Commit the open transaction. The first offset is always part of it, so that a fenced writer fails. Other
+        unchanged offsets are committed only as often as their retention requires."""
+        offsets, is_renewal = offsets_of(checkpoint), self.is_renewal_due
+        for number, record in enumerate(records, 1):
+            self._transactions.topic(topic, Deadline(TIMEOUT_S)).add(record, number, 0)
+        self._transactions.flush()
+        unchanged = {} if is_renewal else {**self._committed, min(offsets): None}
+        self._send_offsets({key: found for key, found in offsets.items() if found != unchanged.get(key)})
+        self._transactions.commit()
         self._committed = offsets
-        if records:
-            self._input_pause = Deadline(_INPUT_PAUSE_S)
         if is_renewal:
             self._renewal = Deadline(RENEWAL_INTERVAL_S)
 

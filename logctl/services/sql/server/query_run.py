@@ -5,6 +5,7 @@ rules in checkpoint.py. So each step has these points of failure, and no others:
 
     before the local commit    the database rolls back, and the records are read again
     before Kafka's commit      the next epoch aborts the transaction, and the outbox is sent again
+    while results are written  the next run finishes the pending step (results.py)
     after Kafka's commit       the offsets have the step's token, and the outbox is dropped
 """
 
@@ -57,6 +58,7 @@ from logctl.services.sql.server.rebuild import (
     replay_spans,
     with_replay_spans,
 )
+from logctl.services.sql.server.results import ResultWriter
 from logctl.services.sql.server.state_folder import QueryStore
 from logctl.services.sql.server.time_limit import ResultTimeLimit
 from logctl.services.sql.server.tombstones import TombstoneWatch
@@ -167,11 +169,16 @@ class QueryRun:
         self._store = store = QueryStore(self._folder, memory_bytes)
         if store.damage is not None:
             announce(None, f"the query's local state database is damaged, and was moved aside: {store.damage}")
-        self._committer = QueryCommitter(self._cluster, self._query, self._lifetime, store.outbox.records_count)
-        committed, local = self._committer.read_checkpoint(self._partitions), store.found_checkpoint()
+        committed, local = self._open_committer(store.outbox.records_count), store.found_checkpoint()
         if committed and local and not local.token.startswith(self._token_prefix):
             return _FoundState(store, committed, local, None)
         return _FoundState(store, committed, local, None if local is None else store.outbox.read(local.token))
+
+    def _open_committer(self, waiting_records: int = 0) -> QueryCheckpoint | None:
+        """Fence earlier runs, and return the committed checkpoint after any pending step."""
+        self._committer = QueryCommitter(self._cluster, self._query, self._lifetime, waiting_records)
+        self._results = ResultWriter(self._cluster, self._query, self._committer, self._lifetime)
+        return self._results.finish(self._committer.read_checkpoint(self._partitions))
 
     def _continue(self, found: _FoundState, reported: QueryStatus, announce: Announce) -> None:
         """Make the local state current, and commit its checkpoint."""
@@ -201,6 +208,7 @@ class QueryRun:
         if not self._check_changelog((committed or self.checkpoint).step):
             announce(None, f"{self._changelog.lost().message}; the query continues with its local state")
             self.checkpoint = self.checkpoint._replace(changelog=None)
+        self._results.check_if_due()
         if committed and outbox and recovery is QueryRecovery.RESEND:
             results_count = self.checkpoint.totals.written - committed.totals.written
             self._commit(self.checkpoint, outbox[:results_count], outbox[-1].value)
@@ -337,8 +345,7 @@ class QueryRun:
             return False
         if self._has_state and committed.totals.read and not (committed.changelog and committed.changelog.complete):
             return False
-        self._committer = QueryCommitter(self._cluster, self._query, self._lifetime)
-        if self._committer.read_checkpoint(self._partitions) != committed:
+        if self._open_committer() != committed:
             return False
         self.checkpoint = committed
         self._committer.renew(committed)
@@ -366,9 +373,12 @@ class QueryRun:
         return position
 
     def changelog_status(self) -> dict[str, Any]:
-        """Return the fields of QueryStatus that describe the changelog."""
+        """Return the fields of QueryStatus that describe the changelog and the outbox topic."""
         fields = self._changelog.status(self.checkpoint.changelog)
-        return fields if self._has_state else dict.fromkeys(fields)
+        fields = fields if self._has_state else dict.fromkeys(fields)
+        if (problem := self._results.problem) and not fields["changelog_problem"]:
+            fields |= {"changelog_problem": problem.text, "changelog_advice": problem.advice}
+        return fields
 
     def save_state(self, memory_bytes: int, reported: QueryStatus, announce: Announce) -> None:
         """Complete the changelog from the local state, without reading an input or writing a result. This replaces
@@ -398,6 +408,8 @@ class QueryRun:
 
     def advance(self) -> None:
         """Wait a moment for records, and take a step if there is anything new or a snapshot is being written."""
+        self._results.check_if_due()
+        self._results.trim_if_due()
         if self._changelog_age.expired:
             if not self._check_changelog(self.checkpoint.step):
                 raise self._changelog.lost()
@@ -514,7 +526,7 @@ class QueryRun:
         """`entry` is left out if the checkpoint has no changelog."""
         position = checkpoint.changelog
         parts = self._changelog.records(checkpoint.step, entry) if position and entry else ()
-        self._committer.commit(checkpoint, records, parts)
+        self._results.commit(checkpoint, records, entry if parts and entry else b"", parts)
         if position is not None:
             self._changelog.trim(position)
 

@@ -25,6 +25,7 @@ from logctl.services.sql.server.commits import RENEWAL_INTERVAL_S, TIMEOUT_S, Qu
 from logctl.services.sql.server.inputs import SMALLEST_STEP_BYTES, StepLimits
 from logctl.services.sql.server.problems import StateLost, is_out_of_memory, problem_of
 from logctl.services.sql.server.query_run import QueryRun
+from logctl.services.sql.server.results import ResultWriter
 from logctl.services.sql.server.state_folder import query_folder
 
 _FIRST_RETRY_S: Final = 0.25
@@ -122,7 +123,9 @@ class QueryWorker:
     def _new_run(self, query: QueryDefinition, lifetime: Deadline) -> Iterator[QueryRun]:
         with self._host.new_client() as client, self._settings.open_schemas() as schemas:
             limits = self._settings.limits
-            run = QueryRun(Cluster(client), query, schemas, self._folder, limits, lifetime, self._host.chains)
+            cluster = Cluster(client)
+            cluster.warn_operator = lambda message: self._host.log("warning", f"Query {query.id}: {message}")
+            run = QueryRun(cluster, query, schemas, self._folder, limits, lifetime, self._host.chains)
             with closing(run):
                 yield run
 
@@ -176,9 +179,11 @@ class QueryWorker:
             committer = QueryCommitter(cluster, query, lifetime)
             if (checkpoint := committer.read_checkpoint(partitions)) is None:
                 self.offsets = {}
-            else:
-                self._take(checkpoint)
-                committer.commit(checkpoint)
+                return None
+            committer.commit(checkpoint)
+            if self.status.state != "waiting":
+                checkpoint = ResultWriter(cluster, query, committer, lifetime).finish(checkpoint) or checkpoint
+            self._take(checkpoint)
             return checkpoint
 
     def _keep_changelog(self, query: QueryDefinition, checkpoint: QueryCheckpoint, lifetime: Deadline) -> None:

@@ -13,6 +13,7 @@ from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluste
 from support.clusters.sql_service import SqlServiceProcess
 from support.waiting import settles
 
+from logctl.client.service_records import is_query_outbox
 from logctl.wire.records import NewRecord
 
 SCRIPT = """
@@ -79,7 +80,8 @@ def fail_over(side: MirrorSide, *options: str) -> str:
 
 
 def changelogs(side: MirrorSide) -> list[str]:
-    return side.logctl("topic", "list", "_logctl_changelog_*", "--internal", "-o", "name").out.split()
+    names = side.logctl("topic", "list", "_logctl_changelog_*", "--internal", "-o", "name").out.split()
+    return [name for name in names if not is_query_outbox(name)]
 
 
 def test_a_total_goes_on_after_a_failover_and_a_failback(pair: ClusterPair, tmp_path: Path) -> None:
@@ -166,7 +168,7 @@ def test_a_table_skips_the_results_that_a_lost_source_had_replaced(tmp_path: Pat
         source, target = pair
         source.create("sales", 2, {"retention.ms": "-1"})
         sell(source, 1, 2)
-        assert "enable.auto.offset.store=false" in source.logctl("sql", script, "-y").err
+        source.logctl("sql", script, "-y")
         await_total(source, 3, 2)
         pair.run_once(*CARRIED)
         source.logctl("sql", "query", "pause", "--all", "-y")

@@ -73,18 +73,18 @@ def test_the_service_has_a_right_for_as_long_as_a_query_needs_it(operator) -> No
     assert rights(operator) == set()
     first = operator.run("query", "apply", LARGE, "-o", "json").json["id"]
     operator.apply(TOTALS)
-    assert rights(operator) == {"read orders", "write LARGE", "write TOTALS"}
+    assert rights(operator) == {"read orders", "write LARGE", "read LARGE", "write TOTALS", "read TOTALS"}
     assert operator.query("TOTALS").id in operator.run("audit", "undo", first, "-y").err
-    assert rights(operator) == {"read orders", "write TOTALS"}
+    assert rights(operator) == {"read orders", "write TOTALS", "read TOTALS"}
 
     operator.run("acl", "revoke", LAST_ACL, "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
     operator.apply(TOTALS)
-    assert rights(operator) == {"read orders", "write TOTALS"}
+    assert rights(operator) == {"read orders", "write TOTALS", "read TOTALS"}
     operator.run("acl", "revoke", LAST_ACL, "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
     operator.run("query", "restart", "TOTALS", "--from", "earliest", "-y")
     operator.apply(LARGE)
     operator.sql("DROP STREAM large DELETE TOPIC", "-y")
-    assert rights(operator) == {"read orders", "write TOTALS"}
+    assert rights(operator) == {"read orders", "write TOTALS", "read TOTALS"}
     operator.run("query", "terminate", "TOTALS", "--confirm", operator.query("TOTALS").id)
     assert rights(operator) == set()
 
@@ -143,7 +143,12 @@ def test_the_preview_has_the_commands_that_close_open_definitions_and_results(op
     grant(operator, AUTHOR, "all", "--topic", "orders")
     closing = commands()
     grants = [(command[command.index("--operation") + 1], command[command.index("--topic") + 1]) for command in closing]
-    assert grants == [("read", DEFINITIONS_TOPIC), ("write", "LARGE"), ("read", "LARGE")]
+    assert grants == [
+        ("read", DEFINITIONS_TOPIC),
+        ("write", "LARGE"),
+        ("read", "LARGE"),
+        ("create", "_logctl_changelog_"),
+    ]
     assert DEFINITIONS_TOPIC in grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
     for command in closing:
         operator.run(*command, FIRST_ACL, "-y")

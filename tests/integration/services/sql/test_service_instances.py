@@ -132,6 +132,7 @@ def test_each_missing_right_is_named_and_the_query_goes_on_when_it_is_granted(tm
             described = run_command("query", "describe", query.id, "-b", node.address).out
             [words] = re.findall(r"`(acl grant [^`]+)`", described)
             topics.logctl(*words.split())
+            grant("--topic aggregate --operation Read")
             topics.sql(f"PAUSE {query.id};")  # sooner than the next check of the rights
             topics.wait_for(query, state="paused")
             topics.sql(f"RESUME {query.id};")
@@ -155,7 +156,7 @@ def test_up_starts_the_service_with_its_state_in_the_data_folder_and_its_own_log
         logctl("up", "--detach", "--with", "sql", *PATIENT)
         assert states() == {"sql": "running"}
         assert list((tmp_path / "data/sql").glob("*/1/instance"))
-        first_rights = {("read", "__mirror."), ("read", "in"), ("write", "EARLY")}
+        first_rights = {("read", "__mirror."), ("read", "in"), ("write", "EARLY"), ("read", "EARLY")}
         assert rights() == first_rights
 
         logctl("query", "apply", "CREATE STREAM late AS SELECT * FROM s", *PATIENT)

@@ -22,13 +22,16 @@ from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.sql.model.continuous import changelog
-from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus
-from logctl.services.sql.server import time_limit
+from logctl.services.sql.model.status import OUTBOX_SUFFIX, STATUS_TOPIC, QueryStatus
+from logctl.services.sql.server import results, time_limit
 from logctl.services.sql.server.changelog_topic import ChangelogTopic
+from logctl.services.sql.server.commits import QueryCommitter
 from logctl.services.sql.server.problems import QueryFailed
 from logctl.services.sql.server.query_run import QueryRun
+from logctl.services.sql.server.results import ResultWriter
 from logctl.services.sql.server.state_folder import ResultOutbox
 from logctl.services.sql.server.tables import StatusTable
+from logctl.wire.access_control import AclOperation
 
 COUNT = "TABLE {sink} AS SELECT id, COUNT(*) AS n FROM {s} GROUP BY id"
 WINDOWS = (
@@ -72,6 +75,8 @@ POINTS_OF_FAILURE = [
     (TransactionalProducer, "flush", CommitUnknown("not committed")),  # the transaction stays open, without offsets
     (TransactionalProducer, "send_offsets", Crash()),
     (TransactionalProducer, "commit", CommitUnknown("committed")),
+    (ResultWriter, "_send", Crash()),  # the results are written, and the step is pending
+    (QueryCommitter, "commit", CommitUnknown("committed")),
     (ChangelogTopic, "trim", Crash()),  # before the outbox is cleared
 ]
 
@@ -97,6 +102,66 @@ def test_results_and_state_are_written_once_whatever_the_point_of_failure(case_o
     case.send(case.s, "a")
     case.run_until(count + 1, "last")
     assert case.results() == [("a", number) for number in range(1, count + 2)]
+
+
+def leave_pending(case, monkeypatch) -> None:
+    """End a run after the first of its step's two batches."""
+    case.send(case.s, "a", "b")
+    with case.run() as run, monkeypatch.context() as patch:
+        patch.setattr(results, "BATCH_BYTES", 1)
+        patch.setattr(ResultWriter, "_send", failing_after(ResultWriter._send, Crash()))
+        with pytest.raises(Crash):
+            case.read(run, 2)
+    assert case.results() == [("a", "")]
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("state", ["running", "paused"])
+def test_another_instance_finishes_a_pending_step_without_its_input(case_of, monkeypatch, state: str) -> None:
+    leave_pending(case := case_of(COPY), monkeypatch)
+    case.topics.expire(case.s)
+    with case.worker("two", is_paused=state == "paused") as worker:
+        wait_until(lambda: worker.status.written == 2, "the step's commit", PATIENCE_S)
+    assert case.results() == [("a", ""), ("b", "")]
+
+
+@pytest.mark.smoke
+def test_a_query_fails_if_the_outbox_topic_has_lost_its_pending_step(case_of, monkeypatch) -> None:
+    leave_pending(case := case_of(COPY), monkeypatch)
+    case.topics.expire(outbox := case.query.changelog_topic + OUTBOX_SUFFIX)
+    assert outbox in case.failure("two")
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize(
+    ("on_results", "on_outbox", "is_used"),
+    [("read write", "read write", True), ("write", "read write", False), ("read write", "read write alter", False)],
+)
+def test_the_outbox_topic_is_used_only_if_it_is_as_closed_as_readable_results(
+    case_of, monkeypatch, on_results: str, on_outbox: str, is_used: bool
+) -> None:
+    def operations(_, names, __):
+        words = (on_results.split(), on_outbox.split())
+        return {
+            name: sum(1 << AclOperation[word.upper()] for word in own) for name, own in zip(names, words, strict=True)
+        }
+
+    monkeypatch.setattr(results, "topic_operations", operations)
+    (case := case_of(COPY)).send(case.s, "a")
+    with case.run() as run:
+        case.read(run, 1)
+        assert (run.changelog_status()["changelog_problem"] is None) == is_used
+    assert case.results() == [("a", "")]
+    assert is_used or case.topics.records(case.query.changelog_topic + OUTBOX_SUFFIX) == []
+
+
+def test_the_outbox_topic_keeps_no_finished_step(case_of, monkeypatch) -> None:
+    monkeypatch.setattr(results, "_TRIM_S", 0.0)
+    (case := case_of(COPY)).send(case.s, "a")
+    with case.run() as run:
+        case.read(run, 1)
+        run.advance()
+    assert case.topics.records(case.query.changelog_topic + OUTBOX_SUFFIX) == []
 
 
 def test_a_replaced_instance_is_fenced_and_does_not_trust_its_own_step(case_of) -> None:

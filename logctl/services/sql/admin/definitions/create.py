@@ -161,9 +161,10 @@ class _DefinitionDraft:
             *self._replacements.consequences,
             *new_queries.service_warnings(self._session, self._queries),
         ]
-        if results := [query.sink.topic for query in self._queries if query.sink.topic in self._topics.new]:
+        by_flink = (query.sink.topic for query in self._queries if query.engine == "flink")
+        if results := [topic for topic in by_flink if topic in self._topics.new]:
             topics = with_noun("topic", results)
-            message = f"the results in {topics} have transaction markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}"
+            message = f"Flink's results in {topics} have transaction markers, so {SKIP_AT_CLOSE}; {SKIP_REMEDY}"
             warnings.append(warning("sql-result-markers", message))
         return sequence_of(title, plans, self._notes, warnings)
 

@@ -68,14 +68,18 @@ def service_rule(operation: str, resource_type: str, name: str, pattern_type: st
 
 
 def service_rules(queries: Iterable[QueryDefinition]) -> list[Rule]:
-    """The ACLs for the queries that the service runs. A definition that a client wrote directly may name the topic '*',
-    or a changelog, or write to an internal topic, which no statement can: these get no ACL."""
-    rights = (right for query in queries if query.engine == "logctl" for right in query.topic_rights)
+    """The ACLs for the queries that the service runs. After a takeover, the service reads which results are written.
+    A definition that a client wrote directly may name the topic '*', or a changelog, or write to an internal topic,
+    which no statement can: these get no ACL."""
+    rights: list[tuple[str, str]] = []
+    for query in (query for query in queries if query.engine == "logctl"):
+        rights += (("read", topic) for topic in query.input_topics)
+        if not ((sink := query.sink.topic).startswith("__") or sink in (DEFINITIONS_TOPIC, STATUS_TOPIC)):
+            rights += ("write", sink), ("read", sink)
     return [
         service_rule(operation, "topic", topic)
         for operation, topic in dict.fromkeys(rights)
         if legal(topic) and not topic.startswith(CHANGELOG_PREFIX)
-        if operation == "read" or not (topic.startswith("__") or topic in (DEFINITIONS_TOPIC, STATUS_TOPIC))
     ]
 
 
@@ -153,11 +157,11 @@ def open_result_warnings(
 def _changelog_warnings(
     queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool
 ) -> list[Consequence]:
-    """A warning if a query may have state, and its changelog is open to everyone or closed to the service."""
+    """A warning if a query's changelog and outbox topic are open to everyone or closed to the service."""
     command = str(changelog_grant(SERVICE_PRINCIPAL if has_service else "User:NAME"))
     command += "" if has_service else " for the login of the SQL service"
     for query in queries:
-        if query.engine != "logctl" or (query.sink.kind == "STREAM" and len(query.inputs) == 1):
+        if query.engine != "logctl":
             continue
         needed = [service_rule(operation, "topic", query.changelog_topic) for operation in CHANGELOG_OPERATIONS]
         if not access.rules_on(needed[0]) and access.settings.allow_without_acl is not False:
@@ -170,8 +174,8 @@ def _changelog_warnings(
                 return [warning("sql-topic-open", message)]
         elif has_service and missing_rules(needed, access) != ([], []):
             message = (
-                f"the SQL service lacks rights on the topics {CHANGELOG_PREFIX}*, so the query's state may not survive "
-                f"a takeover; an administrator runs {command}"
+                f"the SQL service lacks rights on the topics {CHANGELOG_PREFIX}*, so the query's results get "
+                f"transaction markers, and its state may not survive a takeover; an administrator runs {command}"
             )
             return [warning("sql-rights-missing", message)]
     return []
