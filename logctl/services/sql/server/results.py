@@ -47,7 +47,7 @@ from logctl.services.sql.model.formats.encoding import topic_partition
 from logctl.services.sql.model.status import OUTBOX_SUFFIX, changelog_grant, named
 from logctl.services.sql.server.changelog_topic import ChangelogTopic
 from logctl.services.sql.server.checkpoint import QueryCheckpoint, checkpoint_of, offsets_of
-from logctl.services.sql.server.commits import TIMEOUT_S, QueryCommitter
+from logctl.services.sql.server.commits import TIMEOUT_S, QueryCommitter, input_partitions
 from logctl.services.sql.server.problems import QueryFailed, QueryProblem
 from logctl.wire import errors
 from logctl.wire.access_control import AclOperation
@@ -121,6 +121,7 @@ class ResultWriter(ExactWriter[EncodedBatch]):
     def trim_if_due(self) -> None:
         """Delete the finished steps in the outbox topic of a query that has no further results."""
         if self._needs_trim and self._idle_age.expired and self._outbox.topic_id:
+            input_partitions(self._cluster, self._query, Deadline(TIMEOUT_S))  # the commit would wait for a deleted one
             self._needs_trim, self._trim_age = False, Deadline(0.0)
             with self._trimming():
                 self._committer.mark_pending(None)
