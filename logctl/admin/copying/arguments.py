@@ -178,9 +178,9 @@ def unreadable_warning(session: Session, given: dict[str, Any], topic: str, find
 
 
 def unremembered_letters(topic: str, spans: Iterable[Sequence[int]], reason: str) -> Consequence:
-    """Return the harm of dead letters that may have gone back at a time of which the ledger knows nothing."""
+    """Return the harm of dead letters that may have gone back at a time that the ledger does not cover."""
     message = (
-        f"the dead letters at {ranges_text(spans)} of topic {topic} {reason}, so this cluster does not know which of "
+        f"the dead letters at {ranges_text(spans)} of topic {topic} {reason}, so this cluster has no list of which of "
         "them have gone back before"
     )
     advice = "if some have, begin behind them with --from and a --group, whose offsets move with mirrors and backups"

@@ -1,4 +1,4 @@
-"""The intent of a copy, and what the next run on its route learns from it (see client/producing/exact_writer.py).
+"""The intent of a copy, and how the next run on its route continues it (see client/producing/exact_writer.py).
 
 Theory of operation
 -------------------
@@ -208,7 +208,7 @@ def stopped_run(session: Session, copy: RecordCopy, intent: CopyIntent, left_s: 
     )
     raise Declined(
         f"an interrupted copy with other filters, offsets or partitions has sent some of the records at "
-        f"{ranges_text(ranges)} of topic {copy['source']}, and only that copy knows which",
+        f"{ranges_text(ranges)} of topic {copy['source']}, and only that copy can leave them out",
         f"repeat that copy's command, or run {Command('audit resume')} on its machine; {_forgetting(copy)}",
     )
 

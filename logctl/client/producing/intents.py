@@ -1,6 +1,6 @@
 """The intent of an exact writer, and the search for the announced records that a partition has.
 
-Each batch in a log bears its producer and its first sequence number, also after compaction. So the batch headers tell
+Each batch in a log bears its producer and its first sequence number, also after compaction. So the batch headers show
 which records of an intent were appended, and at which offsets, whatever other producers have written in between.
 """
 
@@ -37,7 +37,7 @@ class WrittenRecords:
     `spans`: their offsets, in order. `repeats`: the offsets of the producer's batches that are out of sequence, which
     a broker accepts only after it has forgotten the producer. `removed`: the offsets behind the last span that
     retention or compaction has emptied; so many further records may have been written. `end`: the partition's end.
-    `next_sequence`: the number that the leader expects next, if it knows the producer."""
+    `next_sequence`: the number that the leader expects next, if it has the producer's state."""
 
     def __init__(self, intent: Intent, end: int, next_sequence: int | None = None) -> None:
         self.intent, self.end = intent, end
@@ -91,8 +91,8 @@ class WrittenRecords:
             self.repeats.append(Range(header.base_offset, self._offset))
 
     def finish(self) -> bool:
-        """Go on to the end, and take the leader's word for records that were removed. Returns False if the leader has
-        records that cannot be read yet."""
+        """Go on to the end, and count removed records by the leader's sequence number. Returns False if the leader
+        has records that cannot be read yet."""
         self._pass_to(self.end)
         if self.repeats or (count := self._known_count) <= self.count:
             return True
@@ -162,7 +162,7 @@ def await_written(
 def _next_sequences(
     cluster: Cluster, intents: Mapping[TopicPartition, Intent], deadline: Deadline
 ) -> dict[TopicPartition, int]:
-    """Return the sequence number that each leader expects next, where it knows the intent's producer and epoch."""
+    """Return the sequence number that each leader expects next, where it has the intent's producer and epoch."""
     if not cluster.offers("DescribeProducers"):
         return {}
     producers = producers_of(cluster, intents, deadline)
