@@ -25,6 +25,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings, strategies
 from hypothesis.internal.conjecture import providers
 
+from logctl.common.advice import selected_cluster
+
 # Without bytecode files, each worker and each process that a test starts would compile all its imports.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
@@ -114,6 +116,7 @@ def pytest_collect_directory(path: Path, parent: pytest.Collector) -> Folder:
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     _use_new_home()
+    selected_cluster.set(None)
 
 
 _HOMES: Final = TemporaryDirectory(prefix="logctl-homes-")

@@ -9,7 +9,7 @@ and supplies the flags that reach it again. A command for another cluster names 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from string.templatelib import Interpolation, Template
 from typing import Final, Protocol
@@ -28,12 +28,12 @@ that does a part of a command is started with `context=copy_context()`."""
 @contextmanager
 def advising(cluster: AdvisedCluster | None) -> Iterator[None]:
     """Advise commands for this cluster until the block ends."""
-    outer = selected_cluster.get()
-    selected_cluster.set(cluster)
+    token = selected_cluster.set(cluster)
     try:
         yield
     finally:
-        selected_cluster.set(outer)
+        with suppress(ValueError):  # the block of an abandoned generator may end in any other command or thread
+            selected_cluster.reset(token)
 
 
 class Command:

@@ -3,6 +3,7 @@
 import ast
 import re
 import shlex
+from contextvars import copy_context
 from functools import cache
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.playbooks.messages import with_commands
 from logctl.client.connection.turns import run_in_turns
-from logctl.common.advice import Command, advising
+from logctl.common.advice import Command, advising, selected_cluster
 
 PACKAGE = Path(__file__).parents[2] / "logctl"
 WITHOUT_SELECTED_CLUSTER = re.compile(
@@ -166,3 +167,19 @@ def test_a_value_is_one_word_whatever_it_holds():
 def test_reads_in_turns_advise_for_the_callers_cluster():
     with advising(ClusterTarget(context="prod")):
         assert run_in_turns([lambda: Command("topic list").flags] * 2) == [["-C", "prod"]] * 2
+
+
+def test_a_block_that_another_command_has_abandoned_changes_no_advice():
+    def records():
+        with advising(ClusterTarget(context="first")), advising(ClusterTarget(context="second")):
+            yield
+
+    def command():
+        selected_cluster.set(ClusterTarget(context="other"))
+        next(abandoned)
+
+    abandoned = records()
+    copy_context().run(command)
+    with advising(ClusterTarget(context="prod")):
+        abandoned.close()
+        assert Command("topic list").flags == ["-C", "prod"]

@@ -29,6 +29,7 @@ import os
 import sys
 from collections.abc import Callable, Collection
 from contextlib import AbstractContextManager, nullcontext
+from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
@@ -39,7 +40,7 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.admin.plugins import needs_broker, service_commands
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
-from logctl.common.advice import advising, selected_cluster
+from logctl.common.advice import selected_cluster
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.common.unused_options import warn_of_unused
@@ -383,8 +384,10 @@ def with_flags(
         common = {name: given.pop(name) for name in flags} | {name: given[name] for name in shared}
         has_topic = given.get("topic") is not None or bool(common.get("plan_file"))
         broker_optional = not needs_broker(name or noun, has_topic=has_topic)
-        with traced_if(bool(common.get("trace"))), advising(None):  # `target_of` selects the cluster
-            return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
+        context = copy_context()  # the cluster that `target_of` selects is this command's alone
+        context.run(selected_cluster.set, None)
+        with traced_if(bool(common.get("trace"))):
+            return context.run(run, common | {"broker_optional": broker_optional, "to_names": to_names}, given)
 
     shown.__name__, shown.__doc__, shown.__module__ = command.__name__, command.__doc__, command.__module__
     parameters = [parameter.replace(kind=_KEYWORD) for parameter in own] + added
