@@ -114,6 +114,9 @@ def _add_records(past: PartitionPast, start: int, data: bytes) -> None:
     expected = start
     for record, header in islice(found, _PROBE_RECORDS):
         past.stamps_ms[record.offset] = record.timestamp
+        if not header.has_log_append_time:
+            offsets = range(header.base_offset, header.last_offset + 1)
+            past.held_ms[offsets] = header.max_timestamp - header.base_timestamp
         past.fetched.add(record.offset)
         if header.is_control:
             past.markers.add(record.offset)

@@ -51,8 +51,11 @@ def topic_history(
     deadline: Deadline,
     read_commits: CommitReader | None = None,
 ) -> OffsetHistory:
-    """Return the writes to these topics. With `read_commits`, a topic that seems idle is checked against the commits
-    of its groups, and watched for a few seconds. Raises NotFound for a topic that does not exist."""
+    """Return the writes to these topics. With `read_commits`, a topic that seems idle or has doubtful timestamps is
+    checked against the commits of its groups, and an idle topic is watched for a few seconds.
+
+    Raises NotFound for a topic that does not exist.
+    """
     with one_reading(cluster):
         wanted = _partitions_of(cluster, topics, deadline)
         offsets, present_ms = edges(cluster, wanted, deadline), now_ms()
@@ -66,6 +69,9 @@ def topic_history(
         patience = deadline.at_most(deadline.left_s / 3)
         commits = read_commits(cluster, idle, searched_ms, patience) if read_commits and idle else {}
         ends, _, notes = checked_ends(cluster, pasts, commits, deadline, watches=read_commits is not None)
+        if read_commits and (doubted := {topic for (topic, _), own in ends.items() if "timestamps" in own} - idle):
+            commits = read_commits(cluster, doubted, searched_ms, deadline.at_most(deadline.left_s / 3))
+            ends, _, notes = checked_ends(cluster, pasts, commits, deadline)
     notes += step_notes(times_ms, searched_ms)
     return with_remarks(history_of(searched_ms, ends, {}, None), notes, offsets.failures)
 

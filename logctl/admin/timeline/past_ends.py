@@ -12,7 +12,9 @@ present end. A search by time gives both bounds at once, but rests on the produc
   out of order, or seems older than the period although a group was still reading up to that record.
 
 Timestamps are late if a partition grew without getting a recent timestamp, if they are often out of order, or if a
-group trails them and no record is punctual, which means seen soon after its timestamp.
+group trails them and no record is punctual, which means seen soon after its timestamp. They are also late in a
+group's long rest before a batch whose timestamps lie far apart, because a batch arrives at once. Late timestamps do not
+affect a time at which a group promptly read punctual records: there the commits confirm the search.
 """
 
 from __future__ import annotations
@@ -37,6 +39,10 @@ _SHORT_PAUSE_MS: Final = 200
 _MIXED_DESCENTS: Final = 3
 _MIXED_SHARE: Final = 0.03
 _NEWEST_RECORDS: Final = 32
+_SAMPLED_RESTS: Final = 2
+"""The batches after a group's other rests are fetched only if one of these was held back."""
+_HELD_SHARE: Final = 0.25
+"""A batch that was held for less than this share of a group's rest does not explain the rest."""
 
 
 @dataclass
@@ -52,6 +58,8 @@ class PartitionPast:
     """The commits that exceeded all earlier commits."""
     stamps_ms: dict[int, int] = field(default_factory=dict)
     """The timestamps of the records that were found or fetched, by offset."""
+    held_ms: dict[range, int] = field(default_factory=dict)
+    """By the offsets of each fetched batch, the time from its first to its newest timestamp."""
     fetched: set[int] = field(default_factory=set)
     removed: set[int] = field(default_factory=set)
     markers: set[int] = field(default_factory=set)
@@ -99,6 +107,19 @@ class PartitionPast:
                 delays_ms.append(self.delay_ms(committed - 1))
         return bool(delays_ms) and max(delays_ms) - min(delays_ms) <= TOLERANCE_MS
 
+    def held_spans(self) -> Iterator[tuple[int, int]]:
+        """Yield the long rests (from_ms, until_ms) after which the group read the whole of a batch that its producer
+        had held back, and the long rests that lead up to those. Timestamps that are out of order do not show how long a
+        batch was held."""
+        held = {batch: held_ms for batch, held_ms in self.held_ms.items() if held_ms > TOLERANCE_MS}
+        following_ms: dict[LoggedCommit, int] = {}
+        for before, after in sorted(self._long_rests(), reverse=True) if held and not self.descents() else ():
+            read_ms = (held[batch] for batch in held if before.offset <= batch.start and batch.stop <= after.offset)
+            held_ms = max([following_ms.get(after, 0), *read_ms])
+            if held_ms > _HELD_SHARE * (after.at_ms - before.at_ms):
+                following_ms[before] = held_ms
+                yield before.at_ms, after.at_ms
+
     def ahead(self) -> list[int]:
         """Return the offsets of the records that existed before their timestamps."""
         return [offset for offset in self.stamps_ms if self.delay_ms(offset) < -TOLERANCE_MS]
@@ -124,13 +145,21 @@ class PartitionPast:
                 wanted.setdefault(offset + 1, following)
             if not pause[0]:
                 wanted.setdefault(self._reached(0) - 1, offset - self._reached(0))
+        held = set(self.held_spans())
+        for before, after in self._long_rests()[: None if held else _SAMPLED_RESTS]:
+            if (before.at_ms, after.at_ms) not in held:  # one end at a time, as both may lie in one large batch
+                offset = after.offset - 1 if before.offset in self.fetched else before.offset
+                wanted.setdefault(offset, after.offset - before.offset)
         wanted |= {offset + 1: self.end for offset in sorted(self.ahead())[:1]}
         unread = wanted.keys() - self.fetched - self.removed
         return {offset: wanted[offset] for offset in unread if self.first <= offset < self.end}
 
-    def ends(self, *, is_ahead: bool, is_late: bool, irregularity: GapReason | None) -> list[int | GapReason]:
-        """Return the end at each time, or why the bounds do not meet. The flags describe the topic."""
-        offsets, doubts = self._offsets(), self._pause_doubts(irregularity)
+    def ends(
+        self, lateness: Sequence[GapReason | None], *, is_ahead: bool, irregularity: GapReason | None
+    ) -> list[int | GapReason]:
+        """Return the end at each time, or why the bounds do not meet. `lateness` has for each time the reason, if any,
+        to take the timestamps as late. The other arguments describe the topic."""
+        offsets, doubts, dated = self._offsets(), self._pause_doubts(irregularity), sorted(self.stamps_ms)
 
         def end_at(index: int, searched: int) -> int | GapReason:
             if (reached := self._reached(index)) == self.end:
@@ -143,13 +172,23 @@ class PartitionPast:
                 return reached
             if searched <= self.first:
                 return "records-deleted"
-            return "timestamps" if is_late else doubts.get(index) or searched
+            if (reason := lateness[index]) and not self._was_read_promptly(index, searched, dated):
+                return reason
+            return doubts.get(index) or searched
 
         return [end_at(index, searched) for index, searched in enumerate(offsets)]
 
     def last_markers(self) -> set[int]:
         """For a transactional topic, return the last offset before each pause, unless a record was fetched there."""
         return {offset - 1 for offset, _ in self._pauses(False)} - (self.fetched - self.markers) - self.removed
+
+    def _was_read_promptly(self, index: int, searched: int, dated: Sequence[int]) -> bool:
+        """Return whether a group soon committed the end that a search found, and the known records up to the one found
+        are punctual. `dated`: the sorted offsets of the known timestamps."""
+        if searched == self.end or self._committed(self.times_ms[index] + TOLERANCE_MS) < searched:
+            return False
+        unread = dated[bisect_left(dated, self._reached(index)) : bisect_right(dated, searched)]
+        return all(map(self.is_punctual, unread))
 
     def _hides_records(self, index: int, offset: int) -> bool:
         """Return whether the record that a search found may have been written before the time of the search."""
@@ -176,9 +215,21 @@ class PartitionPast:
                 doubts |= dict.fromkeys(pause, "timestamps")
         return doubts
 
+    def _long_rests(self) -> list[tuple[LoggedCommit, LoggedCommit]]:
+        """Return the commits around each long rest of the group before several records, the longest first. The present
+        end closes the last rest."""
+        pairs = pairwise([*self.commits, LoggedCommit(self.present_ms, self.end)])
+        rests = (
+            (one, two) for one, two in pairs if two.offset - one.offset > 1 and two.at_ms - one.at_ms > TOLERANCE_MS
+        )
+        return sorted(rests, key=lambda rest: rest[0].at_ms - rest[1].at_ms)
+
     def _reached(self, index: int) -> int:
-        count = bisect_right(self.commits, self.times_ms[index], key=itemgetter(0))
-        return self.end if self.times_ms[index] >= self.present_ms else self.commits[count - 1].offset if count else 0
+        return self.end if self.times_ms[index] >= self.present_ms else self._committed(self.times_ms[index])
+
+    def _committed(self, at_ms: int) -> int:
+        count = bisect_right(self.commits, at_ms, key=itemgetter(0))
+        return self.commits[count - 1].offset if count else 0
 
     def _offsets(self) -> list[int]:
         return [UNKNOWN if a is None else self.end if a.offset < 0 else min(a.offset, self.end) for a in self.answers]
@@ -201,15 +252,27 @@ def proved_ends(topic: Collection[PartitionPast]) -> list[list[int | GapReason]]
     dated = sum(len(past.stamps_ms) for past in topic)
     is_mixed = sum(map(len, descents)) >= max(_MIXED_DESCENTS, _MIXED_SHARE * dated)
     is_ahead = any(is_mixed or n not in strays for some, strays in zip(ahead, descents, strict=True) for n in some)
-    is_trailed = any(past.is_trailed() for past in topic)
-    is_late = any(past.has_grown and not past.is_live for past in topic) or (is_trailed and not is_confirmed(topic))
+    is_trailed = any(past.is_trailed() for past in topic) and not is_confirmed(topic)
+    delayed = _delayed_times_ms(topic)
     irregularity: GapReason | None = "timestamps" if any(descents) else None
     if any(past.removed for past in topic):
         irregularity = "records-compacted"
-    return [
-        past.ends(is_ahead=is_ahead, is_late=is_late or (is_mixed and not _is_dense(past)), irregularity=irregularity)
-        for past in topic
-    ]
+
+    def lateness(past: PartitionPast) -> list[GapReason | None]:
+        doubt: GapReason | None = "timestamps" if is_trailed or (is_mixed and not _is_dense(past)) else None
+        return ["producer-delay" if at_ms in delayed else doubt for at_ms in past.times_ms]
+
+    return [past.ends(lateness(past), is_ahead=is_ahead, irregularity=irregularity) for past in topic]
+
+
+def _delayed_times_ms(topic: Collection[PartitionPast]) -> set[int]:
+    """Return the times at which records may have waited in a producer that is known to be late. A record that arrives
+    late now does not show since when the producer has been late."""
+    times_ms = sorted({at_ms for past in topic for at_ms in past.times_ms})
+    if any(past.has_grown and not past.is_live for past in topic):
+        return set(times_ms)
+    spans = (span for past in topic for span in past.held_spans())
+    return {at for first, last in spans for at in times_ms[bisect_left(times_ms, first) : bisect_right(times_ms, last)]}
 
 
 def _is_dense(past: PartitionPast) -> bool:

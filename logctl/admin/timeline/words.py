@@ -9,7 +9,7 @@ from logctl.common.advice import Command
 EventKind = Literal["stalled", "resumed", "rewound", "rebalanced", "changed"]
 GapReason = Literal[
     "no-offset", "first-commit", "offsets-compacted", "offsets-unreadable", "read-limit", "share-group",
-    "records-deleted", "records-compacted", "timestamps", "no-answer",
+    "records-deleted", "records-compacted", "timestamps", "producer-delay", "no-answer",
 ]  # fmt: skip
 
 
@@ -41,9 +41,14 @@ def explanation(reason: GapReason) -> tuple[str, str | None]:
             "a higher min.compaction.lag.ms of the topic keeps a longer history",
         ),
         "timestamps": (
-            "the records' timestamps may not be their times of writing, as with event times, a backfill or a wrong "
-            "clock",
+            "the records' timestamps may not be their times of writing, as with a slowed producer, event times, a "
+            "backfill or a wrong clock",
             "with message.timestamp.type=LogAppendTime, the broker sets the timestamps of new records",
+        ),
+        "producer-delay": (
+            "records arrived long after their timestamps; that delay is the producer's, not a consumer's",
+            f"a quota may slow the producer, see {Command('quota list')}; if the producer sets event times, "
+            "message.timestamp.type=LogAppendTime makes the broker set the timestamps of new records",
         ),
         "no-answer": ("a broker did not answer in time", f"run {Command('cluster health')}, or raise --timeout"),
     }

@@ -96,6 +96,43 @@ def test_commits_outrank_event_times(cluster, logctl, fresh):
 
 
 @only(OURS)
+def test_commits_keep_the_past_of_a_busy_topic_that_got_late_records(cluster, logctl, fresh, monkeypatch):
+    """The tolerance is lengthened, so that the commits count as prompt for timestamps of the last minutes."""
+    monkeypatch.setattr("logctl.admin.timeline.past_ends.TOLERANCE_MS", 20 * MINUTE)
+    name, began_ms = fresh("shared"), int(time.time() * 1000) - 10 * MINUTE
+    logctl("topic", "create", name, "--partitions", "1")
+    produce(cluster, name, range(began_ms + 500, began_ms + 3 * MINUTE, 1000))
+    produce(cluster, name, [began_ms + 9 * MINUTE, began_ms - 600 * MINUTE] * 16)
+    with closing(Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": name})) as consumer:
+        for end in (60, 120, 212):
+            consumer.commit(offsets=[TopicPartition(name, 0, end)], asynchronous=False)
+    period = "--since", f"@{began_ms + MINUTE}", "--until", f"@{began_ms + 2 * MINUTE}", "--step", "30s"
+    points = logctl("topic", "history", name, *period, "-o", "json").json["points"]
+    assert [point["produce_rate"] for point in points] == [1, 1, 1]
+
+
+@only(OURS)
+def test_a_batch_that_its_producer_held_back_is_no_lag_of_the_group(cluster, logctl, fresh, monkeypatch):
+    """The tolerance is shortened, so that a pause of a second stands for one of minutes."""
+    monkeypatch.setattr("logctl.admin.timeline.past_ends.TOLERANCE_MS", 100)
+    name, settings = fresh("slowed"), {"bootstrap.servers": cluster.bootstrap}
+    logctl("topic", "create", name, "--partitions", "1")
+    producer, end = Producer({**settings, "linger.ms": 60_000}), 0
+    with closing(Consumer({**settings, "group.id": name})) as consumer:
+        for length_s in (0, 1.5):
+            began_s = time.time()
+            for at_s in (began_s, began_s + length_s):
+                wait_until(lambda at_s=at_s: time.time() >= at_s, "the record's time")
+                producer.produce(name, b"x", partition=0)
+            assert producer.flush(20) == 0
+            end += 2
+            consumer.commit(offsets=[TopicPartition(name, 0, end)], asynchronous=False)
+    period = "--since", f"@{int(began_s * 1000) + 500}", "--until", f"@{int(began_s * 1000) + 1400}", "--step", "300ms"
+    history = logctl("group", "history", name, *period, "-o", "json").json
+    assert {(point["lag"], *point["gaps"]) for point in history["points"]} == {(None, "producer-delay")}
+
+
+@only(OURS)
 def test_a_history_names_the_changes_of_its_group_with_their_author(cluster, logctl, fresh):
     name, other = fresh("billing"), fresh("other")
     logctl("topic", "create", name, "--partitions", "1")

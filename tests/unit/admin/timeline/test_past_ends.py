@@ -21,18 +21,24 @@ def ms(at_s):
 
 
 def ends(writes_s, stamp_s=lambda at_s: at_s, commits_s=range(-57, 600, 7), is_kept=lambda n: True, **facts):
-    """Return pairs of the shown and the true end. The group commits everything that was written."""
-    first = facts.pop("first", 0)
-    stamps = {n: ms(stamp_s(at_s)) for n, at_s in enumerate(writes_s) if n >= first and is_kept(n)}
+    """Return pairs of the shown and the true end. The group commits everything that was written. Records that are
+    written at one time form a batch. `stamps_s` replaces `stamp_s` with a timestamp for each record."""
+    first, stamps_s = facts.pop("first", 0), facts.pop("stamps_s", map(stamp_s, writes_s))
+    stamps = {n: ms(at_s) for n, at_s in enumerate(stamps_s) if n >= first and is_kept(n)}
 
     def search(at_s):
         return OffsetAndTimestamp(*next((pair for pair in stamps.items() if pair[1] >= ms(at_s)), (-1, -1)), 0)
+
+    def batch_of(offset):
+        batch = [n for n in stamps if writes_s[n] == writes_s[offset]]
+        return range(batch[0], batch[-1] + 1), max(map(stamps.get, batch)) - stamps[batch[0]]
 
     past = PartitionPast(first, len(writes_s), ms(600), [*map(ms, TIMES_S)], [*map(search, TIMES_S)], **facts)
     past.add_found([search(590), search(610.001)])
     add_commits(past, (LoggedCommit(ms(at_s), bisect_left(writes_s, at_s)) for at_s in commits_s))
     while wanted := past.wanted_offsets(past.is_irregular).keys():
         past.stamps_ms |= {n: stamps[n] for n in wanted if n in stamps}
+        past.held_ms |= dict(map(batch_of, wanted & stamps.keys()))
         past.fetched |= wanted & stamps.keys()
         past.removed |= wanted - stamps.keys()
     return list(zip(proved_ends([past])[0], (bisect_left(writes_s, at_s) for at_s in TIMES_S), strict=True))
@@ -77,7 +83,50 @@ def test_an_old_record_that_is_first_committed_in_the_period_may_be_a_backfill()
 
 
 def test_growth_without_a_recent_timestamp_disproves_a_pause():
-    assert differences(ends(STEADY, lambda at_s: at_s / 2 - 30, (), has_grown=True)) == {"timestamps"}
+    assert differences(ends(STEADY, lambda at_s: at_s / 2 - 30, (), has_grown=True)) == {"producer-delay"}
+
+
+def gaps(pairs):
+    """Return by time the ends that differ from the true ends."""
+    return {at_s: shown for at_s, (shown, true) in zip(TIMES_S, pairs, strict=True) if shown != true}
+
+
+def test_the_ends_before_a_producer_was_slowed_stay():
+    slowed = ends(STEADY, lambda at_s: min(at_s, 290 + (at_s - 290) * 0.3), has_grown=True)
+    assert gaps(slowed) == dict.fromkeys(range(300, 600, 30), "producer-delay")
+
+
+def test_the_ends_around_the_late_records_of_one_of_two_producers_stay():
+    late = gaps(ends(STEADY, lambda at_s: at_s - 100 * (200 < at_s < 400 and at_s % 9 > 3)))
+    assert set(late.values()) == {"timestamps"}
+    assert late.keys() <= set(range(200, 400))
+
+
+@pytest.mark.parametrize(("queued_s", "last_commit_s"), [(0, 600), (40, 600), (235, 300)])
+def test_a_pause_before_a_batch_that_its_producer_held_back_is_the_producers_delay(queued_s, last_commit_s):
+    writes_s = [max(at_s, 363 + queued_s) if at_s > 200 else at_s for at_s in STEADY]
+    writes_s = [at_s + n / 1e6 * (STEADY[n] > 363) for n, at_s in enumerate(writes_s)]  # later records come one by one
+    expected = dict.fromkeys(range(210, 363 + queued_s, 30), "producer-delay")
+    assert gaps(ends(writes_s, commits_s=range(-57, last_commit_s, 7), stamps_s=STEADY)) == expected
+
+
+def test_a_producers_delay_includes_the_pause_that_leads_up_to_a_held_batch():
+    writes_s = [at_s + 25 if 190 < at_s < 200 else 360 if 200 < at_s < 360 else at_s for at_s in STEADY]
+    assert gaps(ends(writes_s, commits_s=[*range(-57, 190, 7), 226, *range(361, 600, 7)], stamps_s=STEADY)) == (
+        dict.fromkeys(range(210, 361, 30), "producer-delay")
+    )
+
+
+@pytest.mark.parametrize(
+    ("batch_s", "stamps_s"),
+    [(3, STEADY), (18, STEADY), (6, [at_s - DAY_S * (n == 86) for n, at_s in enumerate(STEADY)])],
+    ids=["single records", "short batches", "one old record"],
+)
+def test_a_real_stall_is_not_blamed_on_the_producer(batch_s, stamps_s):
+    writes_s = [at_s - at_s % batch_s + batch_s - 0.5 for at_s in STEADY]
+    commits_s = [at_s for at_s in range(-57, 600, 7) if not 205 < at_s < 400]
+    shown = gaps(ends(writes_s, commits_s=commits_s, stamps_s=stamps_s))
+    assert "producer-delay" not in map(shown.get, range(210, 400, 30))
 
 
 def test_removed_records_are_a_gap_and_later_ends_stay():
