@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import itertools
+import math
+import random
 import time
 from collections import deque
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import Final
 
-from confluent_kafka import Consumer, Message, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Message, Producer, TopicPartition
 from confluent_kafka.admin import NewPartitions, NewTopic
-from support.lag_stories.applications import APPLICATIONS, NEIGHBOUR, TOPIC_OF, Fault
+from support.lag_stories.applications import APPLICATIONS, NEIGHBOUR, TOPIC_OF, Fault, Site
 from support.lag_stories.observer import TIMEOUT_S, Run
 
 _COMPACTED: Final = {"cleanup.policy": "compact", "segment.ms": "60000", "min.cleanable.dirty.ratio": "0.01"}
@@ -20,25 +22,31 @@ _NEIGHBOUR_PARTITIONS: Final = 32
 _POISONED_PARTITION: Final = 2
 _CRASH_AFTER_S: Final = 12
 _CRON_RUN_S: Final = 15
-_RESTART_S: Final = 20
 
 
-def create_topics(run: Run) -> None:
+def create_topics(run: Run, site: Site) -> None:
     """Create the topics of the applications, and make the broker create the offsets topic."""
     topics = [NewTopic("ledger-out", 1, 1), NewTopic("wide", _NEIGHBOUR_PARTITIONS, 1)]
-    for name, app in APPLICATIONS.items():
+    for name, app in site.applications.items():
         topics.append(NewTopic(name, app.partitions, 1, config=_COMPACTED if app.is_compacted else {}))
     for creation in run.admin.create_topics(topics, request_timeout=TIMEOUT_S).values():
         creation.result()
     with closing(run.consumer(NEIGHBOUR)) as consumer:
-        consumer.committed([TopicPartition("wide", 0)], TIMEOUT_S)
+        for _ in run.every(1):
+            with suppress(KafkaException):  # the coordinator is still loading
+                consumer.committed([TopicPartition("wide", 0)], TIMEOUT_S)
+                return
 
 
-def clients(run: Run) -> list[Callable[[], None]]:
+def clients(run: Run, site: Site) -> list[Callable[[], None]]:
     """Return a function for each client, which returns at the end of the run."""
     shared = Producer({**run.settings, "linger.ms": 100})
-    writers = [_Writer(run, name, shared).write for name in APPLICATIONS]
-    return [*writers, *(_Reader(run, group).read for group in TOPIC_OF), lambda: _commit_busily(run)]
+    writers = [_Writer(run, name, shared).write for name in site.applications]
+    members = (
+        (group, number) for group, name in site.topic_of.items() for number in range(len(APPLICATIONS[name].joins_s))
+    )
+    readers = [_Reader(run, group, number).read for group, number in members]
+    return [*writers, *readers, *[lambda: _commit_busily(run)] * site.has_twins]
 
 
 def _commit_busily(run: Run) -> None:
@@ -67,6 +75,13 @@ class _Writer:
             if at_s >= app.fault_s and app.fault in faults:
                 faults.pop(app.fault)()
                 self._run.note("fault", topic=self._topic)
+            elif at_s >= app.fault_s and app.fault == "silence":
+                continue
+            elif app.open_s:
+                self._transact(
+                    app.records,
+                    self._producer.commit_transaction if round_number % 3 else self._producer.abort_transaction,
+                )
             elif app.is_transactional:
                 self._transact(app.records, self._producer.commit_transaction)
                 if round_number * app.write_s % 40 == 0:
@@ -78,13 +93,17 @@ class _Writer:
         self._producer.begin_transaction()
         self._send(count)
         self._producer.flush(TIMEOUT_S)
+        self._run.sleep(self._app.open_s)
         end(TIMEOUT_S)
 
     def _send(self, count: int) -> None:
+        is_hot = self._app.fault == "hot-key" and self._run.now_s >= self._app.fault_s
+        hot_share = 0.85 if is_hot else self._app.hot_share
         for number in itertools.islice(self._numbers, count):
+            partition = self._partitions - 1 if random.random() < hot_share else number % self._partitions
             key = str(number % _COMPACTED_KEYS if self._app.is_compacted else number)
             at_ms = int((time.time() - self._app.event_age_s(self._run.now_s)) * 1000)
-            self._producer.produce(self._topic, b"x" * 100, key, number % self._partitions, timestamp=at_ms)
+            self._producer.produce(self._topic, b"x" * 100, key, partition, timestamp=at_ms)
         self._producer.poll(0)
 
     def _add_partitions(self) -> None:
@@ -101,9 +120,11 @@ class _Writer:
 
 
 class _Reader:
-    def __init__(self, run: Run, group: str) -> None:
+    def __init__(self, run: Run, group: str, member: int) -> None:
         self._run, self._group, self._topic = run, group, TOPIC_OF[group]
-        self._app = APPLICATIONS[self._topic]
+        app = self._app = APPLICATIONS[self._topic]
+        self._join_s, self._run_s = app.joins_s[member], app.redeploy_s if member + 1 == len(app.joins_s) else math.inf
+        self._fetched, self._credit = deque[Message](), 0.0
         self._output = _transactional(run, f"{group}-0") if self._app.is_exactly_once else None
         self._positions: dict[int, int] = {}
         self._committed: dict[int, int] = {}
@@ -113,27 +134,35 @@ class _Reader:
         return self._app.fault if self._run.now_s >= self._app.fault_s else None
 
     def read(self) -> None:
-        run, app, pause_s = self._run, self._app, 0.0
+        run, app, pause_s = self._run, self._app, self._join_s
+        settings = {"client.id": self._topic, "fetch.wait.max.ms": 2000, "group.protocol": app.protocol}
         while run.sleep(pause_s) and self._fault != "exit":
-            with closing(run.consumer(self._group, {"client.id": self._topic, "fetch.wait.max.ms": 2000})) as consumer:
+            with closing(run.consumer(self._group, settings)) as consumer:
                 if app.assigns:
                     consumer.list_topics(self._topic, TIMEOUT_S)
                     consumer.assign([TopicPartition(self._topic, number) for number in range(app.partitions)])
                 else:
-                    consumer.subscribe([self._topic])
+                    consumer.subscribe([self._topic], on_revoke=self._forget)
                 self._consume(consumer)
             run.note("closed", group=self._group)
-            pause_s = app.cron_s - run.now_s % app.cron_s if app.cron_s else _RESTART_S
+            pause_s = app.cron_s - run.now_s % app.cron_s if app.cron_s else app.restart_s
+
+    def _forget(self, *_: object) -> None:
+        self._fetched.clear()
+        self._positions = {}
 
     def _consume(self, consumer: Consumer) -> None:
-        app, fetched, self._positions = self._app, deque[Message](), {}
+        app, fetched = self._app, self._fetched
+        self._forget()
         began_s = committed_s = self._run.now_s
         for at_s in self._run.every(1):
+            if self._fault == "hang":
+                continue
             fetched.extend(record for record in consumer.consume(1000, 0) if not record.error())
             self._process(fetched)
             if self._fault == "exit" or (self._fault == "crash" and at_s - began_s > _CRASH_AFTER_S):
                 return
-            is_done = self._positions and at_s - began_s > (_CRON_RUN_S if app.cron_s else app.redeploy_s)
+            is_done = self._positions and at_s - began_s > (_CRON_RUN_S if app.cron_s else self._run_s)
             if is_done or round(at_s - committed_s) >= app.commit_s:
                 self._commit(consumer)
                 committed_s = at_s
@@ -142,8 +171,9 @@ class _Reader:
 
     def _process(self, fetched: deque[Message]) -> None:
         """Process the records of one second."""
-        pace = {"slow": 1, "deadlock": 0, "crash": 0}.get(self._fault, self._app.pace)
-        for _ in range(min(pace, len(fetched))):
+        pace = {"slow": self._app.slow_pace, "deadlock": 0, "crash": 0}.get(self._fault, self._app.pace)
+        count, self._credit = divmod(self._credit + pace, 1)
+        for _ in range(min(int(count), len(fetched))):
             if fetched[0].timestamp()[1] / 1000 + self._app.delay_s > time.time():
                 return
             record = fetched.popleft()
@@ -162,6 +192,9 @@ class _Reader:
             output.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), TIMEOUT_S)
             output.commit_transaction(TIMEOUT_S)
         else:
-            consumer.commit(offsets=offsets, asynchronous=False)
+            try:
+                consumer.commit(offsets=offsets, asynchronous=False)
+            except KafkaException:  # another member is joining or leaving
+                return
         self._committed |= self._positions
         self._run.note("committed", group=self._group, positions=self._positions)

@@ -12,7 +12,7 @@ from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
-from support.lag_stories.applications import APPLICATIONS, TOPIC_OF
+from support.lag_stories.applications import APPLICATIONS, TOPIC_OF, Site
 from support.lag_stories.observer import OFFSETS_TOPIC
 from support.lag_stories.recording import FOLDER, Sample
 
@@ -22,11 +22,11 @@ Note = dict[str, Any]
 Change = tuple[float, Sample]
 
 
-def write_recordings(dump: Path) -> None:
+def write_recordings(dump: Path, site: Site) -> None:
     notes: dict[str, list[Note]] = defaultdict(list)
     for note in map(json.loads, dump.read_text().splitlines()):
         notes[note["topic"] if note["kind"] == "record" else note["kind"]].append(note)
-    for group in TOPIC_OF:
+    for group in site.topic_of:
         text = "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in _Group(group, notes).lines())
         (FOLDER / f"{group}.jsonl.xz").write_bytes(lzma.compress(text.encode(), preset=6 | lzma.PRESET_EXTREME))
 
@@ -137,4 +137,5 @@ class _Group:
         yield next(note["t"] for note in commits if sum(note["positions"].values()) >= app.records), {"truth": "cycled"}
         if app.fault:
             noted = (note["t"] for note in self._notes["fault"] if note["topic"] == self._topic)
-            yield next(noted, app.fault_s), {"truth": "sick"}
+            if app.fault != "silence":  # a fault of the topic, and not of the group
+                yield next(noted, app.fault_s), {"truth": "sick"}
