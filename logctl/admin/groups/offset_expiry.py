@@ -73,12 +73,6 @@ class ExpiryReader:
     def __init__(self) -> None:
         self._cached: dict[str, _CachedExpiry] = {}
 
-    @property
-    def left_ms(self) -> dict[str, int]:
-        """Return when each group lost its members or last committed, as far as that has been read."""
-        expiries = ((name, cached.expiry) for name, cached in self._cached.items())
-        return {name: expiry.since_ms for name, expiry in expiries if expiry and expiry.since_ms}
-
     def read_ahead(self, cluster: Cluster, lags: Iterable[GroupLag], deadline: Deadline) -> None:
         """In a reading, keep for `read` what the newest records show. This needs no ages of records."""
         if cluster.reading is None or not (idle := {lag.group.name: lag for lag in lags if _can_expire(lag)}):

@@ -7,12 +7,11 @@ one more consumer, because a job may assign partitions to itself.
 from __future__ import annotations
 
 import math
-from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.commit_pattern import PATIENCE_S, CommitPattern
+from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, CommitPattern
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.lag.trend import SlowWord
 from logctl.admin.timeline.timeline import OffsetSample, Timeline
@@ -22,8 +21,8 @@ _LONG_WAIT_S: Final = 20.0
 NO_REBALANCES: Final = (-math.inf,) * 3
 _KEPT: Final = 5
 _CLEARED_SHARE: Final = 0.2
-_FIRST_PAUSE_S: Final = (60.0, 135.0)
-"""The ages of a new group between which a consumer without a long cycle commits."""
+_FIRST_RUN_S: Final = 60.0
+"""A new job or sink commits within this time of its start, and then pauses."""
 
 
 class Standstill(NamedTuple):
@@ -65,21 +64,26 @@ class Membership(NamedTuple):
     members: frozenset[str]
 
 
-@dataclass(slots=True)
-class LagEvidence:
-    """What is known of a group. `lag` is the latest sample, taken at `now_ms`; the first was taken at `watched_s`."""
+class SeenEnd(NamedTuple):
+    """An end offset in the sample at `at_s`. The records before that end have existed since then."""
 
-    lag: GroupLag
-    watched_s: float
+    at_s: float
+    end: int
+
+
+@dataclass(slots=True, kw_only=True)
+class GroupFacts:
+    """What samples and the past have shown of a group, up to the sample that was taken at `now_ms`."""
+
     now_ms: int = 0
     timeline: Timeline = field(default_factory=Timeline)
     standstills: dict[TopicPartition, Standstill] = field(default_factory=dict)
     long_waits: dict[TopicPartition, list[Wait]] = field(default_factory=dict)
     prompt: set[TopicPartition] = field(default_factory=set)
     """The partitions that have had a short wait."""
-    waits_s: deque[float] = field(default_factory=lambda: deque(maxlen=16))
+    waits_s: Sequence[float] = ()
     """For the latest samples with a commit, the shortest wait that the commit ended."""
-    moves_s: deque[float] = field(default_factory=lambda: deque([-math.inf] * 2, maxlen=2))
+    moves_s: Sequence[float] = (-math.inf,) * 2
     """The last two samples in which a position without a member moved."""
     rewinds: dict[TopicPartition, list[Rewind]] = field(default_factory=dict)
     memberships: list[Membership] = field(default_factory=list)
@@ -105,8 +109,16 @@ class LagEvidence:
     """The resets after which the consumer has yet to show that it works."""
     reset_s: float = -math.inf
     """The time of the last known reset."""
-    young_since_s: float = -math.inf
-    """When the group appeared, if the group may have a long cycle that it has had no time to show."""
+    born_s: float = -math.inf
+    """When the group appeared, if that was seen."""
+    known_s: float = math.inf
+    """Since when the group is known from evidence that has been dropped."""
+    has_cycled: bool = False
+    """A position has moved promptly after the group's first run."""
+    has_grown: bool = False
+    """The group's topics have got records between two samples."""
+    seen_unread: dict[TopicPartition, SeenEnd] = field(default_factory=dict)
+    """For each partition with unread records, an early end that the position has not reached."""
     committed_s: float = -math.inf
     """When the group last committed."""
     resting_s: float = -math.inf
@@ -123,6 +135,35 @@ class LagEvidence:
     """The end of the last time in which offsets could not be read or committed."""
     outage: str | None = None
     """Why the cluster itself now keeps the group from committing."""
+
+
+@dataclass(slots=True)
+class LagEvidence(GroupFacts):
+    """What is known of a group. `lag` is the latest sample; the first was taken at `watched_s`."""
+
+    lag: GroupLag
+    watched_s: float
+
+    @property
+    def began_s(self) -> float:
+        """Return when the group appeared at the latest; minus infinity if it is older than the known past."""
+        return min(self.born_s, self.known_s)
+
+    @property
+    def is_new(self) -> bool:
+        """Return whether the group may have a long cycle that it has had no time to show."""
+        commits_promptly = self.prompt and self.pattern.interval_s and self.is_running
+        return not (self.has_cycled or commits_promptly) and self.samples[-1].at_s - self.began_s < PAST_S
+
+    @property
+    def is_running(self) -> bool:
+        return bool(self.lag.group.members) or self.is_self_assigned
+
+    @property
+    def is_written(self) -> bool:
+        """Return whether the group's topics got records within the samples, or after a service has lately ended."""
+        has_quit = self.quit_s >= max(self.memberships[-1].at_s, self.samples[-1].at_s - PAST_S)
+        return has_quit or self.samples[0].ends != self.samples[-1].ends
 
     @property
     def samples(self) -> list[OffsetSample]:
@@ -155,10 +196,9 @@ class LagEvidence:
         elif not wait.is_minimum:
             self.prompt.add(place)
 
-    def add_move(self, from_s: float, until_s: float) -> None:
-        """Note that a position moved between these times."""
-        if _FIRST_PAUSE_S[0] <= from_s - self.young_since_s and until_s - self.young_since_s <= _FIRST_PAUSE_S[1]:
-            self.young_since_s = -math.inf
+    def add_move(self, from_s: float, wait: Wait) -> None:
+        """Note that a position moved at this time or later, and so ended a wait."""
+        self.has_cycled |= wait.seconds < PATIENCE_S and _FIRST_RUN_S <= from_s - self.born_s < math.inf
 
     def add_rewind(self, place: TopicPartition, rewind: Rewind) -> None:
         self.rewinds[place] = sorted([*self.rewinds.get(place, ()), rewind])[-_KEPT:]

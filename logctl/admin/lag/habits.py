@@ -64,6 +64,13 @@ def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
     return max([recurring_s, *before_run])
 
 
+def longest_wait_s(evidence: LagEvidence, place: TopicPartition) -> float:
+    """Return the longest recent wait after which the consumer cleared a partition's records."""
+    kept_s = evidence.samples[-1].at_s - _WAITS_KEPT_S
+    waits = evidence.long_waits.get(place, ())
+    return max((wait.seconds for wait in waits if wait.at_s > kept_s and not wait.is_minimum), default=0.0)
+
+
 def _runs_at_intervals(evidence: LagEvidence, place: TopicPartition) -> bool:
     """Return whether a group without members has a schedule: its last three runs were of similar length, or its last
     two runs were also short. The time before the first known run is no pause, and a service's outage is none either."""

@@ -14,7 +14,8 @@
     ok              the commit interval explains the lag, or the consumer catches up
     (none)          the evidence does not suffice
 
-A partition that is ok is `blocked` instead, if an open transaction has held records back for long.
+A partition that is ok is `blocked` instead, if an open transaction has held records back for long. These rules warn
+early and explain; `floor.py` keeps a late partition from being ok or without a verdict.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ import math
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from functools import cached_property, lru_cache
+from functools import cached_property, lru_cache, partial
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -34,6 +35,7 @@ from logctl.admin.lag.evidence import LagEvidence, Standstill, consumer_of
 from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_growths, lag_points, pace_of
 from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, latest_until, slow_word
 from logctl.admin.lag.verdict import MAX_POLL_S, LagVerdict
+from logctl.admin.lag.waiting import waited_s
 from logctl.admin.lag.words import Progress
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
@@ -141,7 +143,7 @@ class _Judge:
         self._allowance_s = 1.5 * self._interval_s + step_s + SLACK_S
         """The age up to which the intervals of commits and samples explain an unread record."""
         self._patience_s = limits.patience_s or patience_for(self._interval_s)
-        self._is_written = self._samples[0].ends != self._samples[-1].ends
+        self._is_running, self._is_written = evidence.is_running, evidence.is_written
         self._rebalancing_s = habits.rebalancing_since_s(evidence, evidence.gap_s)
         self._may_keep_rebalancing = habits.may_keep_rebalancing(evidence)
 
@@ -170,8 +172,8 @@ class _Judge:
                 verdict = self._with_facts(verdict, entry, positions[column])
             if own := paces.get(column):
                 verdict = self._with_rates(verdict, column, own)
-            if column in positions and (verdict.word != "ok" or verdict.progress):
-                verdict = self._with_habit(verdict, positions[column])
+            if column in positions and entry.end is not None and not entry.may_be_markers:
+                verdict = self._with_wait(verdict, positions[column])
             yield column, self._with_transaction(verdict, column) if entry.held_back else verdict
 
     # -- figures -------------------------------------------------------------------------------------------------------
@@ -306,10 +308,6 @@ class _Judge:
         return self._now_s - self._survived_s <= min(max(0.0, position.suspected_s - _SURVIVOR_S), _RESTART_S)
 
     @cached_property
-    def _is_running(self) -> bool:
-        return bool(self._group.members) or self._evidence.is_self_assigned
-
-    @cached_property
     def _unsubscribed(self) -> set[str]:
         topics = topics_read(self._group) if self._group.members and not self._evidence.is_self_assigned else None
         return set() if topics is None else self._topics.keys() - topics
@@ -385,7 +383,7 @@ class _Judge:
         if (
             len(evidence.memberships) > 1
             and self._is_written
-            and position.rhythm_s > max(self._allowance_s, position.age_s - still_s)
+            and position.rhythm_s > max(min(self._allowance_s, PATIENCE_S), position.age_s - still_s)
         ):
             reason = f"the records wait for the next run; the group usually pauses for {_text(position.rhythm_s)}"
             return LagVerdict("ok", reason, still_s=still_s, progress="between-runs")
@@ -505,11 +503,25 @@ class _Judge:
     def _is_delayed_as_usual(self, position: _Position) -> bool:
         return self._limits == LagLimits() and position.age_s < self._topics[position.entry.topic].delays_s[1]
 
-    def _with_habit(self, verdict: LagVerdict, position: _Position) -> LagVerdict:
-        usual_s = max(position.rhythm_s, self._topics[position.entry.topic].delays_s[0])
-        excused_s = max(1.0, position.age_s - 1.5 * self._interval_s - SLACK_S)
-        is_excused = verdict.progress in ("delayed", "between-runs")
-        return verdict._replace(usual_s=usual_s, excused_s=excused_s if is_excused else 0.0)
+    def _with_wait(self, verdict: LagVerdict, position: _Position) -> LagVerdict:
+        """Return the verdict with the figures of `floor.py`. Records that the consumer always leaves do not wait."""
+        evidence, (column, entry), topic = self._evidence, position[:2], self._topics[position.entry.topic]
+        wait_s, is_stamped, prompt_s = verdict.still_s, False, 1.5 * self._interval_s + SLACK_S
+        wait_of = partial(waited_s, evidence, column, interval_s=self._interval_s, stood_s=verdict.still_s)
+        if entry.lag:
+            wait_s, is_stamped = wait_of(entry.aged_offset)
+        if entry.lag and wait_s > prompt_s and self._is_running and topic.leftover:
+            wait_s = wait_of(entry.aged_offset + topic.leftover)[0] if entry.lag > topic.leftover else 0.0
+        if wait_s <= prompt_s and not (verdict.is_problem or verdict.facts):
+            return verdict
+        return verdict._replace(
+            waited_s=wait_s,
+            is_wait_stamped=is_stamped,
+            cycle_s=max(
+                self._interval_s, position.rhythm_s, topic.delays_s[0], habits.longest_wait_s(evidence, entry[:2])
+            ),
+            lacks_cycle=entry.committed is None or evidence.standstills[entry[:2]].lacks_rhythm,
+        )
 
     def _with_facts(self, verdict: LagVerdict, entry: PartitionLag, position: _Position) -> LagVerdict:
         evidence = self._evidence
@@ -532,7 +544,8 @@ class _Judge:
         is_read = self._is_running and verdict.word not in ("stalled", "stopped")
         commit_rate = is_read * max(0, end.committed[column] - begin.committed[column]) / pace.reads_s
         produce_rate = max(0, last.written[column] - first.written[column]) / (last.at_s - first.at_s)
-        verdict = _rated(verdict, commit_rate, produce_rate)
+        is_known = pace.write_rate > 0 or first.at_s >= self._evidence.watched_s  # late timestamps hide recent writes
+        verdict = _rated(verdict, commit_rate, produce_rate if is_known else None)
         if verdict.word in ("rewinding", "expired"):
             gains = pace.gain > 0
             return verdict._replace(catch_up_s=pace.lag / pace.gain if gains else None, never=not gains)
@@ -573,7 +586,7 @@ def _outside_log(entry: PartitionLag, log_end: int) -> LagVerdict | None:
 
 
 @lru_cache(maxsize=256)
-def _rated(verdict: LagVerdict, commit_rate: float, produce_rate: float) -> LagVerdict:
+def _rated(verdict: LagVerdict, commit_rate: float, produce_rate: float | None) -> LagVerdict:
     """Return the verdict with these rates. The many quiet partitions share one result."""
     return LagVerdict(verdict.word, verdict.reason, commit_rate, produce_rate, *verdict[4:])
 

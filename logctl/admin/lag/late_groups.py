@@ -1,6 +1,7 @@
 """Chooses the groups whose past is read, and reads what their samples do not show.
 
-A past is read when a group is first late. Members come and go between samples, and a sample cannot tell a reset from a
+A past is read when a group is first late, and for each late sample that follows a long step.
+ Members come and go between samples, and a sample cannot tell a reset from a
 commit. So a watcher reads the past again before it reports a new fault, a changed fault or the end of a fault, and at
 growing intervals while a fault lasts. A group that keeps up causes no further read.
 """
@@ -13,7 +14,7 @@ from typing import Final, NamedTuple
 from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S
 from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.judge import LagLimits, judge_partitions
-from logctl.admin.lag.past import add_commits, add_past
+from logctl.admin.lag.past import LONG_STEP_S, add_commits, add_past
 from logctl.admin.lag.probes import ClusterProbes
 from logctl.admin.lag.spans import has_waited
 
@@ -46,7 +47,7 @@ class PastReader:
         self.retries_s = {name: retry_s for name, retry_s in self.retries_s.items() if retry_s > at_s}
         self._with_commits &= groups.keys()
         lagging = {name for name in groups.keys() - self.retries_s if _lacks_past(groups[name])}
-        late = {name for name in lagging if _is_late(groups[name])}
+        late = {name for name in groups.keys() - self.retries_s if _is_late(groups[name])}
         self._checked = {name: self._checked[name] for name in self._checked.keys() & groups.keys()}
         late |= {name for name in groups.keys() - self.retries_s - late if self._is_due(name, groups[name])}
         prompt = lagging - late - self._with_commits
@@ -97,14 +98,19 @@ def _lacks_past(evidence: LagEvidence) -> bool:
 
 
 def _is_late(evidence: LagEvidence) -> bool:
-    """Return whether the group has unread records that are not new, and its samples cover less than its past."""
-    return evidence.samples[-1].at_s - evidence.watched_s < PAST_S and _has_old_records(evidence)
+    """Return whether the group has unread records that are not new, and its samples show less than its past: they are
+    far apart, or cover a shorter time."""
+    now_s = evidence.samples[-1].at_s
+    is_sparse = now_s - evidence.samples[-2:][0].at_s > LONG_STEP_S and evidence.logged_s < now_s
+    is_short = not evidence.has_past and now_s - evidence.watched_s < PAST_S
+    return (is_short or (is_sparse and _is_active(evidence))) and _has_old_records(evidence)
 
 
 def _has_old_records(evidence: LagEvidence) -> bool:
     step_s = evidence.samples[-1].at_s - evidence.samples[-2:][0].at_s  # estimated ages are only this exact
-    old_ms = evidence.now_ms - max(_NEW_S, 2 * step_s) * 1000
-    return any(has_waited(row, old_ms) or not row.member for row in evidence.lag.partitions if row.may_lag)
+    exact_ms, estimated_ms = (evidence.now_ms - age_s * 1000 for age_s in (_NEW_S, max(_NEW_S, 2 * step_s)))
+    rows = (row for row in evidence.lag.partitions if row.may_lag)
+    return any(has_waited(row, estimated_ms if row.is_age_estimated else exact_ms) or not row.member for row in rows)
 
 
 def _is_active(evidence: LagEvidence) -> bool:

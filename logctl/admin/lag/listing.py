@@ -26,6 +26,7 @@ from logctl.admin.lag.words import (
     Level,
     Progress,
     Word,
+    hot_advice,
     level_of,
     remedy_of,
     state_of,
@@ -379,7 +380,9 @@ def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) ->
         return STALL_ADVICE[verdict.progress]
     if entry is None:
         return None
-    if verdict.word in ("behind", "falling-behind") and not entry.is_shared and group.is_fully_scaled:
+    if verdict.hot_share:
+        return hot_advice(f"{entry.topic}:{entry.partition}", verdict.hot_share)
+    if verdict.is_slow and not entry.is_shared and group.is_fully_scaled:
         return FASTER_CONSUMERS
     if verdict.word == "expired" and not entry.is_shared and (group.group.members or entry.skipped):
         return "extend the retention; the consumers have resumed" if entry.skipped else KEEP_RUNNING

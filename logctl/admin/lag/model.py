@@ -15,13 +15,15 @@ from logctl.admin.groups.commit_pattern import PAST_S
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.lag.evidence import LagEvidence
+from logctl.admin.lag.floor import GroupState, OpenProblems, grace_s, with_declared_delay, with_floor
+from logctl.admin.lag.hot_partitions import with_hot_share
 from logctl.admin.lag.judge import ALL_READ, LagLimits, judge_partitions
+from logctl.admin.lag.memory import LagMemory, evidence_of, kept_group
 from logctl.admin.lag.pace import lag_growths
-from logctl.admin.lag.samples import SHORT_GAP_S, add_sample
+from logctl.admin.lag.samples import SHORT_GAP_S, add_sample, restarted
 from logctl.admin.lag.share_verdict import ShareHistory
 from logctl.admin.lag.trend import HISTORY_S
 from logctl.admin.lag.verdict import LagVerdict, judge_group
-from logctl.admin.listings.units import duration_text
 from logctl.client.admin.group_kinds import SHARE
 
 if TYPE_CHECKING:
@@ -30,6 +32,8 @@ if TYPE_CHECKING:
 
 _PAUSE: Final = 1.5
 """A long step that is so much longer than the two steps before means that the watcher could not reach the cluster."""
+RESUME_S: Final = 150.0
+"""Up to this pause, a model continues the samples of an earlier model."""
 _IDLE: Final = (ALL_READ.word, ALL_READ.reason, 0.0, 0.0)
 """The verdict and rates of an idle group, which most groups of a shared cluster are at any time."""
 
@@ -45,12 +49,10 @@ class JudgedGroup(NamedTuple):
     low_quota: ReachedQuota | None = None
     was_reset: bool = False
     """An operator has moved an offset, and the consumer has not shown since that it works."""
-    young_for_s: float | None = None
-    """The age of a group that may be in one of its first cycles."""
+    grace_s: float = 0.0
+    """For how much longer the group's standstill may be a pause in one of its first cycles."""
     is_growing: bool = False
     """The lag is higher than in one of the last samples."""
-    has_quit: bool = False
-    """The group ran like a service within the past, and records arrived after its last member left."""
 
 
 class LagModel:
@@ -66,8 +68,19 @@ class LagModel:
         self.unread: set[str] = set()
         """The groups with evidence that the latest sample lacks."""
         self._latest: dict[str, JudgedGroup] = {}
+        self._problems: dict[str, OpenProblems] = {}
         self.allowed_delays: Mapping[str, float] = {}
         """In seconds, as operators have declared them for groups."""
+
+    def memory(self) -> LagMemory:
+        """Return what a later model needs to continue."""
+        groups = {name: kept_group(evidence) for name, evidence in self.evidence.items()}
+        return LagMemory(groups, self.unread, self._shares.samples, self._problems)
+
+    def resume(self, memory: LagMemory) -> None:
+        """Continue from the samples of an earlier model with the same clock."""
+        self.evidence = {name: evidence_of(name, kept) for name, kept in memory.groups.items()}
+        self.unread, self._shares.samples, self._problems = memory.unread, memory.shares, memory.problems
 
     def add(self, at_s: float, lags: Sequence[GroupLag], now_ms: int = 0) -> None:
         """Keep a sample. `at_s` is of any steady clock, and `now_ms` of the clock that timestamps are compared with.
@@ -78,17 +91,34 @@ class LagModel:
         *usual_s, step_s = [later - earlier for earlier, later in pairwise(self._times_s)] or [0.0]
         was_paused = step_s > max(SHORT_GAP_S, _PAUSE * max(usual_s, default=math.inf))
         absent, self.evidence = self.evidence, {}
+        self._has_listed = self._has_listed or any(at_s - one.samples[-1].at_s <= RESUME_S for one in absent.values())
         for lag in lags:
             if lag.group.kind != SHARE:
                 name = lag.group.name
-                evidence = self.evidence[name] = absent.pop(name) if name in absent else LagEvidence(lag, at_s)
-                if not evidence.samples and self._has_listed:
-                    evidence.young_since_s = at_s
+                evidence = self.evidence[name] = self._continued(absent.pop(name, None), at_s, lag)
                 add_sample(evidence, at_s, now_ms, lag, follows_gap=was_paused or name in self.unread)
         self._has_listed = self._has_listed or bool(lags)
         self.unread = {name for name, evidence in absent.items() if at_s - evidence.samples[-1].at_s < HISTORY_S}
         self.evidence |= {name: absent[name] for name in self.unread}
         self._latest = {name: self._latest[name] for name in self._latest.keys() & self.evidence}
+        known = self.unread | {lag.group.name for lag in lags}
+        self._problems = {name: self._problems[name] for name in self._problems.keys() & known}
+
+    def _continued(self, earlier: LagEvidence | None, at_s: float, lag: GroupLag) -> LagEvidence:
+        """Return the evidence to which a sample is added. Long after an earlier model, the group's past says more
+        than that model's samples, and a problem stays open only if its records still wait."""
+        if earlier is None:
+            is_new = self._has_listed or all(entry.committed is None for entry in lag.partitions)
+            return LagEvidence(lag, at_s, born_s=at_s if is_new else -math.inf)
+        pause_s = at_s - earlier.samples[-1].at_s
+        if self._looks > 1 or pause_s <= RESUME_S:
+            return earlier
+        evidence, name = restarted(earlier, at_s, lag), lag.group.name
+        if pause_s > PAST_S and name in self._problems:
+            seen = evidence.seen_unread
+            waiting = {row[:2] for row in lag.partitions if row[:2] in seen and row.aged_offset < seen[row[:2]].end}
+            self._problems[name] = {at: cycle_s for at, cycle_s in self._problems[name].items() if at in waiting}
+        return evidence
 
     def has_rates(self, lags: Sequence[GroupLag]) -> bool:
         """Return whether any of these groups has more than its first sample."""
@@ -124,31 +154,46 @@ class LagModel:
             words = zip(evidence.timeline.places, verdicts, strict=True)
             slow = {place: verdict.word for place, verdict in words if verdict.word in ("behind", "falling-behind")}
             evidence.slow = evidence.slow | slow if evidence.gap_s == evidence.samples[-1].at_s else slow
-        if is_batch_job and not lag.group.members:
-            verdicts = tuple(map(_between_runs, verdicts))
-        if allowed_s := self.allowed_delays.get(lag.group.name):
-            pairs = zip(verdicts, lag.partitions, strict=True)
-            verdicts = tuple(_with_allowed_delay(verdict, entry, allowed_s, self.now_ms) for verdict, entry in pairs)
+        verdicts, left_s = self._floored(lag, verdicts, is_batch_job)
         if lag.group.kind == SHARE:
             return _judged_share(lag, verdicts)
+        verdicts = with_hot_share(lag, verdicts) if evidence.standstills else verdicts
         whole = _summed_up(lag, verdicts)
         if lag.held_back:
             whole = _with_held_back(whole, lag.partitions)
             pairs = zip(verdicts, lag.partitions, strict=True)
             verdicts = tuple(_with_held_back(verdict, (entry,)) for verdict, entry in pairs)
-        age_s = evidence.samples[-1].at_s - evidence.young_since_s
-        young_for_s = age_s if age_s < PAST_S and not allowed_s else None
         is_growing = bool(lag.total) and any(lag_growths(evidence.samples))
-        has_quit = evidence.quit_s >= max(evidence.memberships[-1].at_s, evidence.samples[-1].at_s - PAST_S)
-        return JudgedGroup(
-            lag,
-            whole,
-            verdicts,
-            was_reset=bool(evidence.resets),
-            young_for_s=young_for_s,
-            is_growing=is_growing,
-            has_quit=has_quit,
-        )
+        return JudgedGroup(lag, whole, verdicts, was_reset=bool(evidence.resets), grace_s=left_s, is_growing=is_growing)
+
+    def _floored(
+        self, lag: GroupLag, verdicts: tuple[LagVerdict, ...], is_batch_job: bool
+    ) -> tuple[tuple[LagVerdict, ...], float]:
+        """Return the verdicts under the group's allowed delay, and the group's grace. Opens and ends problems."""
+        name, left_s = lag.group.name, 0.0
+        problems, allowed_s = self._problems.pop(name, {}), self.allowed_delays.get(name)
+        if not allowed_s and (problems or any(verdict.waited_s or verdict.is_problem for verdict in verdicts)):
+            state = self._state_of(lag, verdicts)
+            if not (left_s := grace_s(verdicts, state, problems)):
+                floored, self._problems[name] = with_floor(lag, verdicts, state, problems)
+                verdicts = verdicts if is_batch_job else floored
+        if is_batch_job and not lag.group.members:
+            verdicts = tuple(map(_between_runs, verdicts))
+        if allowed_s:
+            pairs = zip(verdicts, lag.partitions, strict=True)
+            verdicts = tuple(with_declared_delay(verdict, entry, allowed_s, self.now_ms) for verdict, entry in pairs)
+        return verdicts, left_s
+
+    def _state_of(self, lag: GroupLag, verdicts: Sequence[LagVerdict]) -> GroupState:
+        is_written = any(verdict.produce_rate for verdict in verdicts)
+        if lag.group.kind == SHARE:
+            return GroupState(self.now_ms, bool(lag.group.members), is_written)
+        evidence = self.evidence[lag.group.name]
+        is_written = is_written or evidence.has_grown or evidence.is_written
+        offsets = {(*place, reset.offset) for place, reset in evidence.resets.items()}
+        resets = {entry[:2] for entry in lag.partitions if entry[:3] in offsets}
+        age_s = evidence.samples[-1].at_s - evidence.began_s
+        return GroupState(self.now_ms, evidence.is_running, is_written, evidence.is_new, age_s, resets)
 
 
 def _between_runs(verdict: LagVerdict) -> LagVerdict:
@@ -158,25 +203,6 @@ def _between_runs(verdict: LagVerdict) -> LagVerdict:
     return LagVerdict(
         "ok", reason, verdict.commit_rate, verdict.produce_rate, still_s=verdict.still_s, progress="between-runs"
     )
-
-
-def _with_allowed_delay(verdict: LagVerdict, entry: PartitionLag, allowed_s: float, now_ms: int) -> LagVerdict:
-    """Return the verdict by the age of the oldest unread record, or else by the time that the position has stood."""
-    age_s = verdict.still_s if entry.oldest_ms is None else (now_ms - entry.oldest_ms) / 1000
-    allowed = f"the allowed delay of {duration_text(allowed_s * 1000)}"
-    if age_s > allowed_s:
-        reason = f"the oldest unread record has waited for {duration_text(age_s * 1000)}, longer than {allowed}"
-        if verdict.word == "stopped" and verdict.progress is None:
-            return verdict._replace(reason=f"{verdict.reason}; {reason}", progress="overdue")
-        if verdict.word not in ("ok", None, "behind"):
-            return verdict
-        return verdict._replace(word="behind", reason=reason, progress="overdue", is_pending=False, is_confirmed=True)
-    if age_s and verdict.word in (None, "behind", "falling-behind", "stalled", "stopped"):
-        reason = f"the unread records are within {allowed}"
-        return LagVerdict(
-            "ok", reason, verdict.commit_rate, verdict.produce_rate, still_s=verdict.still_s, progress="delayed"
-        )
-    return verdict._replace(excused_s=0.0)  # the declaration excuses the wait, and no longer a habit
 
 
 def _summed_up(group: GroupLag, verdicts: Sequence[LagVerdict]) -> LagVerdict:

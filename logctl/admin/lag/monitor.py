@@ -16,6 +16,7 @@ from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.judge import LagLimits
 from logctl.admin.lag.late_groups import PastReader
+from logctl.admin.lag.memory import LagMemory
 from logctl.admin.lag.model import JudgedGroup, LagModel
 from logctl.admin.lag.probes import ClusterProbes
 from logctl.admin.lag.quotas import QuotaTracker, under_quota
@@ -53,8 +54,8 @@ class LagMonitor:
         """Further samples will follow, so the first sample gives no verdict that needs confirmation."""
         self.read_meanwhile: Callable[[Cluster, Sequence[GroupLag], Deadline], None] = lambda *_: None
         """A caller's read that needs only the offsets of a sample. It runs together with the fetches of records."""
-        self.left_ms: Mapping[str, int] = {}
-        """When groups without members were last active, as far as `read_meanwhile` has found."""
+        self.read_departures: Callable[[Cluster, Sequence[GroupLag], Deadline], Mapping[str, int]] = lambda *_: {}
+        """A caller's read of when groups without members were last active, in ms since 1970."""
         self._quotas, self._has_quotas = QuotaTracker(), False
         self._pasts, self._next_probe_s = PastReader(self._model.limits), 0.0
 
@@ -101,6 +102,9 @@ class LagMonitor:
 
     def settle(self, cluster: Cluster, deadline: Deadline, sample: FoundGroups) -> FoundGroups:
         """Sample the doubtful groups of a command's only sample again, if the deadline allows the wait."""
+        for name, left_ms in self.read_departures(cluster, sample.groups, deadline).items():
+            if evidence := self._model.evidence.get(name):
+                evidence.left_s = evidence.time_s(left_ms)
         doubtful = {name: evidence for name, evidence in self._model.evidence.items() if _settling_s(evidence)}
         first_s = max((evidence.watched_s for evidence in doubtful.values()), default=0.0)
         wait_s = first_s + self.second_sample_s() - self._clock()
@@ -150,6 +154,14 @@ class LagMonitor:
         self._model.add(at_s, lags, wall_ms)
         self.looks += 1
 
+    def memory(self) -> LagMemory:
+        """Return what a later monitor with the same clock needs to continue."""
+        return self._model.memory()
+
+    def resume(self, memory: LagMemory) -> None:
+        """Continue from an earlier monitor. Call this before the first sample."""
+        self._model.resume(memory)
+
     def skip(self) -> None:
         """Note that the cluster could not be read, so that this time does not count against the consumers."""
         self._model.add(self._clock(), ())
@@ -162,8 +174,6 @@ class LagMonitor:
         self._pasts.complete(
             {name: model.evidence[name] for name in model.evidence.keys() - model.unread}, probes, at_s
         )
-        for name in self.left_ms.keys() & model.evidence:
-            model.evidence[name].left_s = model.evidence[name].time_s(self.left_ms[name])
         running = [lag for lag in lags if lag.group.members and self._model.has_unread(lag)]
         if self._model.has_rates(running) and at_s >= self._next_probe_s:
             quotas = probes.consumer_quotas()
@@ -181,11 +191,13 @@ class LagMonitor:
         return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))
 
     def rejudge(self, judged: JudgedGroup, batch_jobs: Collection[str], is_watcher: bool) -> JudgedGroup:
-        """Return a result of `judge` as it would be with these `batch_jobs` and `is_watcher`. Both concern only groups
-        without members."""
+        """Return a result of `judge` as it would be with these `batch_jobs` and `is_watcher`. Both concern only late
+        groups, and groups without members."""
         lag = judged.found
         is_job = lag.group.name in batch_jobs
-        if lag.group.members or (not is_job and all(verdict.is_confirmed for verdict in judged.partitions)):
+        if lag.group.members and not (is_job and any(verdict.is_late for verdict in judged.partitions)):
+            return judged
+        if not is_job and all(verdict.is_confirmed for verdict in judged.partitions):
             return judged
         return self._model.judge(lag, is_job, is_watcher)
 
@@ -195,6 +207,8 @@ def _settling_s(evidence: LagEvidence) -> float:
 
     Only timestamps may show a standstill, and silent members may be returning from an outage of the cluster. For a
     group that has ended, the doubt is whether its topics get records with old timestamps."""
+    if evidence.watched_s < evidence.samples[-1].at_s:
+        return 0.0
     wait_s, standstills = evidence.logged_interval_s + 2, evidence.standstills.values()
     if not evidence.lag.group.members and not 2 < wait_s <= _MAX_SETTLING_S:
         wait_s = _WRITES_S  # no commit is awaited

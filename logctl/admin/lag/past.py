@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 from array import array
-from bisect import bisect_right
+from bisect import bisect_right, insort
 from collections.abc import Collection, Mapping, Sequence
 from itertools import groupby, pairwise
 from operator import attrgetter
@@ -19,11 +19,13 @@ from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, pattern_of
 from logctl.admin.lag.earlier_work import first_delays_s, has_quit
 from logctl.admin.lag.evidence import NO_REBALANCES, LagEvidence, Membership, Rewind, Standstill, Wait, is_cleared
 from logctl.admin.lag.resets import add_resets, reset_times_ms, without_resets
-from logctl.admin.lag.trend import latest_until
+from logctl.admin.lag.trend import SLACK_S, latest_until
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline, offset_array
 from logctl.client.positions import TopicPartition
 
+LONG_STEP_S: Final = 40.0
+"""Samples that are further apart do not show a trend in time."""
 _JOIN_S: Final = 10.0
 """A new member may skip the records of this time, before it has looked up the end."""
 _SAME_TIME_S: Final = 0.5
@@ -60,16 +62,17 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
     known_s = evidence.time_s(max((from_ms for from_ms, _ in past.log.spans), default=evidence.now_ms))
     known_s = max(known_s, evidence.samples[-1].at_s - PAST_S)
     _replace_memberships(evidence, past.log)
-    timeline = Timeline()
-    timeline.places, timeline.samples = evidence.timeline.places, _earlier_samples(evidence, past) + evidence.samples
+    earlier = _fill_samples(evidence, past)
+    timeline = Timeline(evidence.timeline.places, earlier + evidence.samples)
     moves = [_moves(past.log, place) for place in timeline.places]
+    if not evidence.has_past:
+        _date_birth(evidence, past, moves)
     for index, own in enumerate(moves):
         ends = past.ends.get(timeline.places[index], ())
         _replace_waits(evidence, timeline, index, own, known_s, resets_ms, has_arrivals=len(set(ends)) > 1)
     evidence.first_delays_s = first_delays_s(past, moves, evidence.lag, resets_ms)
     evidence.quit_s = evidence.time_s(past.log.changes[-1].at_ms) if has_quit(past, evidence.lag) else -math.inf
     if not evidence.has_past:
-        _date_birth(evidence, past, moves)
         _add_earlier_time(evidence, past, timeline, moves, known_s)
         evidence.has_past = True
 
@@ -106,9 +109,7 @@ def _date_birth(evidence: LagEvidence, past: GroupPast, moves: Sequence[Sequence
     firsts_ms = [change.at_ms for change in log.changes[:1]] + [own[0].at_ms for own in moves if own]
     firsts_s = [evidence.time_s(at_ms) for at_ms in firsts_ms]
     is_older = not firsts_s or (evidence.lag.group.members and not log.changes)
-    evidence.young_since_s = -math.inf if is_older else min(evidence.watched_s, *firsts_s)
-    for at_s in {evidence.time_s(move.at_ms) for own in moves for move in own[1:]}:
-        evidence.add_move(at_s, at_s)
+    evidence.born_s = -math.inf if is_older else min(evidence.watched_s, *firsts_s)
 
 
 def _add_earlier_time(
@@ -127,16 +128,27 @@ def _add_earlier_time(
         evidence.timeline = timeline  # otherwise the topics may get old timestamps, which would give wrong rates
 
 
-def _earlier_samples(evidence: LagEvidence, past: GroupPast) -> list[OffsetSample]:
-    places, first, samples = evidence.timeline.places, evidence.samples[0], []
+def _fill_samples(evidence: LagEvidence, past: GroupPast) -> list[OffsetSample]:
+    """Add the past's offsets between samples that are far apart, where both samples agree with them. Return the past's
+    offsets before the first sample."""
+    places, samples, earlier = evidence.timeline.places, list(evidence.samples), []
     columns = [past.ends.get(place, [UNKNOWN] * len(past.times_ms)) for place in places]
     for number, at_ms in enumerate(past.times_ms):
-        if (at_s := evidence.time_s(at_ms)) < first.at_s:
-            pairs = zip(places, first.committed, strict=True)
-            committed = offset_array([past.log.committed_at(place, at_ms, offset) for place, offset in pairs])
-            ends = array("q", map(min, (column[number] for column in columns), first.ends, strict=False))
-            samples.append(OffsetSample(at_s, committed, ends, ends))
-    return samples
+        at_s = evidence.time_s(at_ms)
+        index = min(bisect_right(samples, at_s, key=attrgetter("at_s")), len(samples) - 1)
+        before, after = samples[index - 1], samples[index]
+        if index and not (after.at_s - before.at_s > LONG_STEP_S and before.at_s + SLACK_S / 2 < at_s < after.at_s):
+            continue
+        pairs = zip(places, after.committed, strict=True)
+        committed = offset_array([past.log.committed_at(place, at_ms, offset) for place, offset in pairs])
+        ends = array("q", map(min, (column[number] for column in columns), after.ends, strict=False))
+        rows = zip(before.committed + before.ends, committed + ends, after.committed + after.ends, strict=True)
+        if not index:
+            earlier.append(OffsetSample(at_s, committed, ends, ends))
+        elif ends != after.ends and all(first <= offset <= last for first, offset, last in rows):
+            sample = OffsetSample(at_s, committed, ends, ends, before.is_rebalancing and after.is_rebalancing)
+            insort(evidence.samples, sample, key=attrgetter("at_s"))
+    return earlier
 
 
 def _until_offset(moves: Sequence[LoggedCommit], offset: int) -> Sequence[LoggedCommit]:
@@ -181,6 +193,8 @@ def _replace_waits(
         has_worked = begins_run or is_cleared(timeline, index, wait, offset, following)
         if has_worked and at_ms not in resets_ms and (has_arrivals or not wait.is_minimum):
             evidence.add_wait(place, wait)
+        if not wait.is_minimum:
+            evidence.add_move(at_s, wait)
         from_s, offset = at_s, following
 
 

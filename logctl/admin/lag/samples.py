@@ -10,7 +10,16 @@ from typing import Final
 from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_ownership import is_purged_by
-from logctl.admin.lag.evidence import LagEvidence, Membership, Rewind, Standstill, Wait, consumer_of, is_cleared
+from logctl.admin.lag.evidence import (
+    LagEvidence,
+    Membership,
+    Rewind,
+    SeenEnd,
+    Standstill,
+    Wait,
+    consumer_of,
+    is_cleared,
+)
 from logctl.admin.lag.resets import settle_resets
 from logctl.admin.lag.trend import HISTORY_S, latest_until, thin
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, offset_array
@@ -23,6 +32,7 @@ _AGING_S: Final = 20.0
 SHORT_GAP_S: Final = 50.0
 """Up to this time between two samples, a failed read is likelier a slow answer than an outage."""
 _MEMBERSHIPS_KEPT: Final = 32
+_WAITS_KEPT: Final = 16
 
 
 def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *, follows_gap: bool = False) -> None:
@@ -35,6 +45,7 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
     members = frozenset(member.member_id for member in lag.group.members)
     if [members] != [last.members for last in evidence.memberships[-1:]]:
         evidence.memberships = [*evidence.memberships[-_MEMBERSHIPS_KEPT:], Membership(at_s, members)]
+    evidence.has_grown = evidence.has_grown or _has_grown(before, lag)
     evidence.lag, evidence.now_ms = _with_unlisted(evidence, at_s, lag), now_ms
     _add_offsets(evidence, at_s)
     _follow_positions(evidence, before, step_s, uncounted_s)
@@ -46,6 +57,26 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
     samples = evidence.samples
     keeps_up = all(map(ge, samples[-1].committed, samples[-4:][0].ends, strict=False))
     thin(samples, PAST_S, is_calm=keeps_up and not any(sample.is_rebalancing for sample in samples[-4:]))
+
+
+def restarted(earlier: LagEvidence, at_s: float, lag: GroupLag) -> LagEvidence:
+    """Return new evidence for the sample `lag`, with those earlier facts that hold whatever has happened since."""
+    before = {entry[:2]: entry for entry in earlier.lag.partitions}
+    rows = (entry for entry in lag.partitions if entry[:2] in earlier.seen_unread)
+    unread = [entry[:2] for entry in rows if (entry.committed or 0) >= (before[entry[:2]].committed or 0)]
+    return LagEvidence(
+        lag,
+        at_s,
+        known_s=min(earlier.began_s, earlier.watched_s),
+        has_cycled=earlier.has_cycled,
+        has_grown=earlier.has_grown or _has_grown(before, lag),
+        seen_unread={place: earlier.seen_unread[place] for place in unread},
+    )
+
+
+def _has_grown(before: Mapping[TopicPartition, PartitionLag], lag: GroupLag) -> bool:
+    ends = ((before.get(entry[:2], entry).end, entry.end) for entry in lag.partitions)
+    return any(earlier is not None and earlier < (end or 0) for earlier, end in ends)
 
 
 def _with_unlisted(evidence: LagEvidence, at_s: float, lag: GroupLag) -> GroupLag:
@@ -72,7 +103,7 @@ def _follow_positions(
     """End the standstills of the positions that have moved, and begin those of the positions with unread records."""
     at_s, committed, ends = evidence.samples[-1][:3]
     earlier, first_ends, waits_s = evidence.standstills, evidence.first_ends, []
-    evidence.standstills, evidence.first_ends = {}, {}
+    seen, evidence.standstills, evidence.first_ends, evidence.seen_unread = evidence.seen_unread, {}, {}, {}
     for index, (place, entry) in enumerate(zip(evidence.timeline.places, evidence.lag.partitions, strict=True)):
         old, standstill = before.get(place, entry), earlier.get(place)
         step = max(0, committed[index]) - (old.committed or 0)
@@ -87,7 +118,7 @@ def _follow_positions(
             if has_worked and not was_replaced:
                 waits_s.append(0.0 if wait.is_minimum else wait.seconds - step_s)
                 evidence.add_wait(place, wait)
-            evidence.add_move(at_s - step_s, at_s)
+            evidence.add_move(at_s - step_s, wait)
             _add_move(evidence, index, old, step)
         if entry.committed is entry.reported is None and (
             entry.member or place in first_ends or not evidence.lag.group.members
@@ -105,7 +136,10 @@ def _follow_positions(
         else:
             standstill = Standstill(at_s, evidence.oldest_s(entry))
         evidence.standstills[place] = standstill
-    evidence.waits_s.extend(sorted(waits_s)[:1])
+        is_same = place in seen and step >= 0 and committed[index] < seen[place].end
+        evidence.seen_unread[place] = seen[place] if is_same else SeenEnd(at_s, ends[index])
+    if waits_s:
+        evidence.waits_s = [*evidence.waits_s, min(waits_s)][-_WAITS_KEPT:]
     evidence.record_times = {
         place: evidence.record_times[place] for place in evidence.record_times.keys() & evidence.standstills
     }
@@ -119,7 +153,7 @@ def _add_move(evidence: LagEvidence, index: int, old: PartitionLag, step: int) -
     if step < 0:
         return evidence.add_rewind(place, Rewind(at_s, from_offset))
     if not entry.member and evidence.moves_s[-1] < at_s:
-        evidence.moves_s.append(at_s)
+        evidence.moves_s = evidence.moves_s[-1], at_s
     times = evidence.record_times.get(place, [])
     if entry.oldest_ms is not None and all(at_s - earlier_s >= _AGING_S for earlier_s, _ in times[-1:]):
         evidence.record_times[place] = [*times[-2:], (at_s, entry.oldest_ms)]

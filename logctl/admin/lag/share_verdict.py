@@ -63,31 +63,35 @@ class ShareSample(NamedTuple):
         return self.end - self.lag
 
 
+ShareSamples = dict[tuple[str, str, int, bool], list[ShareSample]]
+"""By group, topic, partition, and whether the group has members."""
+
+
 class ShareHistory:
     """The samples of the partitions of share groups. `patience_s`: how long a group may finish nothing."""
 
     def __init__(self, patience_s: float | None = None, trend_s: float = TREND_S) -> None:
         self._trend_s = trend_s
         self._patience_s = PATIENCE_S if patience_s is None else patience_s
-        self._samples: dict[tuple[str, str, int, bool], list[ShareSample]] = {}
+        self.samples: ShareSamples = {}
 
     def add(self, at_s: float, lags: Iterable[GroupLag]) -> None:
         """Keep a look at share groups. A partition starts anew after a reset, and when its group gets its first member
         or loses its last."""
-        earlier, self._samples = self._samples, {}
+        earlier, self.samples = self.samples, {}
         for group in lags:
             for entry in group.partitions:
                 if sample := _sample(at_s, entry):
                     past = earlier.get(key := _key(group, entry), [])
                     is_reset = past and sample.start < past[-1].start
-                    self._samples[key] = [*([] if is_reset else past), sample]
-                    thin(self._samples[key], max(self._patience_s, HISTORY_S))
+                    self.samples[key] = [*([] if is_reset else past), sample]
+                    thin(self.samples[key], max(self._patience_s, HISTORY_S))
 
     def judge(self, group: GroupLag) -> tuple[LagVerdict, ...]:
         """Return the verdicts on the partitions of a group of the look that was added last."""
         subscribed = {topic for member in group.group.members for topic in member.subscribed}
         return tuple(
-            judge_share(entry, self._samples.get(_key(group, entry), ()), subscribed, self._patience_s, self._trend_s)
+            judge_share(entry, self.samples.get(_key(group, entry), ()), subscribed, self._patience_s, self._trend_s)
             for entry in group.partitions
         )
 
@@ -133,6 +137,7 @@ def judge_share(
         blocked_s=still_s if word == "blocked" else None,
         progress="catching-up" if word == "ok" and catch_up_s else None,
         is_pending=word is None, is_confirmed=word != "stopped" or still_s >= patience_s,
+        waited_s=_waited_s(samples) if entry.waiting != 0 else 0.0,
     )  # fmt: skip
 
 
@@ -255,3 +260,9 @@ def _still_s(samples: Sequence[ShareSample]) -> float:
             break
         since = sample
     return last.at_s - since.at_s
+
+
+def _waited_s(samples: Sequence[ShareSample]) -> float:
+    """Return since when the partition has held more records than the group has finished by now."""
+    last = samples[-1]
+    return next((last.at_s - sample.at_s for sample in samples if sample.end > last.finished), 0.0)

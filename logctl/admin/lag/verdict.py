@@ -49,10 +49,29 @@ class LagVerdict(NamedTuple):
     """The next record is the likely cause of a stall."""
     facts: str = ""
     """What is known of a late partition without a verdict: '12 min behind, last commit 4 s ago'."""
-    usual_s: float = 0.0
-    """The wait that the group's rhythm or usual delay explains."""
-    excused_s: float = 0.0
-    """The part of the oldest unread record's wait that only such a habit makes ok."""
+    waited_s: float = 0.0
+    """How long the oldest unread record has waited; 0 if the commit interval explains that wait."""
+    is_wait_stamped: bool = False
+    """`waited_s` rests on the record's timestamp."""
+    cycle_s: float = USUAL_INTERVAL_S
+    """The wait that the group's commit interval, rhythm or usual delay explains."""
+    lacks_cycle: bool = False
+    """Too few of the group's earlier commits are known for its cycle."""
+    is_late: bool = False
+    """The partition is late by the rules of `floor.py`."""
+    hot_share: float = 0.0
+    """The partition's share of its topic's load, if that is why more consumers would not help."""
+
+    @property
+    def is_slow(self) -> bool:
+        return self.word in ("behind", "falling-behind")
+
+    @property
+    def is_problem(self) -> bool:
+        """Return whether the lag is a warning. A stopped group on quiet topics may be a batch job, or retired."""
+        if self.word == "stopped" and self.is_confirmed and (self.produce_rate or self.progress == "lag-growing"):
+            return True
+        return self.is_late or self.word in ("stalled", "behind", "falling-behind")
 
     @property
     def lag_rate(self) -> float | None:
@@ -61,9 +80,9 @@ class LagVerdict(NamedTuple):
 
 
 def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int | None]) -> LagVerdict:
-    """Return a group's verdict: that of its worst partition, with the number of partitions that share the verdict.
-    Rates are summed. The catch-up is the latest, and there is none while a partition never catches up, or lags without
-    a verdict.
+    """Return a group's verdict: that of its worst partition with the largest lag, with the number of partitions that
+    share the verdict. Rates are summed. The catch-up is the latest, and there is none while a partition never catches
+    up, or lags without a verdict.
 
     `partitions`: a name and a verdict for each, beside their `lags`.
     """
@@ -71,9 +90,15 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     if not judged:  # the coordinator leaves out the other topics without an error
         return LagVerdict(None, "the group has no committed offset in a topic that this user may describe")
     worst = max([verdict.word for _, verdict in judged], key=SEVERITY.__getitem__)
-    of_worst = [(name, verdict) for name, verdict in judged if verdict.word == worst]
-    name, worst_verdict = max(
-        of_worst, key=lambda pair: (bool(pair[1].facts), pair[1].is_pending, pair[1].progress is not None)
+    of_worst = [(*pair, lag or 0) for pair, lag in zip(judged, lags, strict=True) if pair[1].word == worst]
+    name, worst_verdict, _ = max(
+        of_worst,
+        key=lambda row: (
+            bool(row[1].facts),
+            row[1].is_pending,
+            worst in ("ok", None) and bool(row[1].progress),
+            row[2],
+        ),
     )
     alike, progress = len(of_worst), worst_verdict.progress
     reason = worst_verdict.reason if len(judged) == 1 else f"{name}: {worst_verdict.reason}"
@@ -101,7 +126,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
         never,
         blocked_s=max((verdict.blocked_s for _, verdict in judged if verdict.blocked_s is not None), default=None),
         progress=progress,
-        is_confirmed=any(verdict.is_confirmed for _, verdict in of_worst),
+        is_confirmed=any(verdict.is_confirmed for _, verdict, _ in of_worst),
     )
 
 

@@ -45,6 +45,14 @@ FEWER_REDELIVERIES: Final = (
 )
 
 
+def hot_advice(partition: str, share: float) -> str:
+    """Return the remedy for a partition that carries this share of its topic's load."""
+    return (
+        f"more consumers will not help, because only one can read {partition}, which has {share:.0%} of its topic's "
+        "load: spread the records by another key, or speed up the consumer"
+    )
+
+
 def level_of(word: Word | None) -> Level | None:
     return _LEVELS.get(word, "warning")
 

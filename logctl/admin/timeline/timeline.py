@@ -9,6 +9,7 @@ import math
 from array import array
 from bisect import bisect_right
 from collections.abc import Sequence
+from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from logctl.client.positions import TopicPartition
@@ -31,12 +32,12 @@ def offset_array(offsets: Sequence[int | None]) -> array[int]:
     return array("q", [UNKNOWN if offset is None else offset for offset in offsets])
 
 
+@dataclass(slots=True)
 class Timeline:
     """Samples in the order of their times, which are those of any one clock."""
 
-    def __init__(self) -> None:
-        self.places: Sequence[TopicPartition] = []
-        self.samples: list[OffsetSample] = []
+    places: Sequence[TopicPartition] = field(default_factory=list)
+    samples: list[OffsetSample] = field(default_factory=list)
 
     def add(self, places: Sequence[TopicPartition], sample: OffsetSample) -> None:
         """Append a sample of these partitions. Earlier samples lose the other partitions."""

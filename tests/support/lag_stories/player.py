@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from support.lag_stories.recording import Recording
 from support.ordinary_site.simulated.application import GROUP, wall_ms
-from support.ordinary_site.simulated.watcher import Statement, chosen_past, past_times_ms, statement_of
+from support.ordinary_site.simulated.watcher import Statement, Store, chosen_past, past_times_ms, statement_of
 
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.lag.monitor import LagMonitor
@@ -32,9 +32,14 @@ class Player(NamedTuple):
             statements[at_s] = statement_of(monitor, lag, wall_ms(at_s), is_batch_job=self.is_batch_job)
         return statements
 
-    def command(self, at_s: float) -> Statement:
+    def job(self, times_s: Iterable[int]) -> dict[int, Statement]:
+        """Return what commands say that start at these times on one machine."""
+        store = Store()
+        return {at_s: self.command(at_s, store) for at_s in filter(self.recording.has_group, times_s)}
+
+    def command(self, at_s: float, store: Store | None = None) -> Statement:
         """Return what a command says that starts at this time."""
-        monitor = LagMonitor(GroupSelection(), clock=lambda: at_s)
+        monitor = (store or Store()).resumed(lambda: at_s)
         monitor.add([lag := self.recording.lag(at_s)], at_s, wall_ms(at_s))
         monitor.probe([lag], _RecordedProbes(self, at_s))
         if wait_s := monitor.second_sample_s():

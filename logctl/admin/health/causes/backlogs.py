@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
+from itertools import starmap
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
@@ -15,15 +16,17 @@ from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.health.causes.evidence import Backlog, RetentionRules
 from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.health.causes.shared_samples import SharedSampler
+from logctl.admin.lag.floor import allowed_delay_s
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.verdict import LagVerdict
+from logctl.admin.listings.wording import with_noun
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.security.acl import AclOperation
 
 _START_S: Final = 30.0
@@ -70,7 +73,7 @@ class BacklogReader:
         self.positions: object = None
         self._expiries = ExpiryReader()
         self._unassigned = UnassignedGroups()
-        sampler.monitor.read_meanwhile = self._read_ahead
+        sampler.monitor.read_meanwhile, sampler.monitor.read_departures = self._read_ahead, self._read_departures
         self._retention_ahead: dict[str, RetentionRules] = {}
 
     def read(self, cluster: Cluster, deadline: Deadline, *, is_watcher: bool = False) -> GroupReadings:
@@ -93,7 +96,7 @@ class BacklogReader:
                 for name, topic in dead_letter_topics(cluster, shares, deadline).items()
             },
             list(shares.values()),
-            self._expiries.read(cluster, (lag for lag in groups if not lag.group.members and lag.total), deadline),
+            self._read_expiries(cluster, groups, deadline),
             frozenset(lag.group.name for lag in groups if all(row.end is not None for row in lag.partitions)),
             frozenset(lag.group.name for lag in groups),
             frozenset(group.found.group.name for group in judged if group.was_reset),
@@ -112,7 +115,13 @@ class BacklogReader:
             lambda: self._read_retention_ahead(cluster, lags, deadline),
             lambda: self._expiries.read_ahead(cluster, (lag for lag in lags if lag.total), deadline),
         )
-        self._sampler.monitor.left_ms = self._expiries.left_ms
+
+    def _read_departures(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> dict[str, int]:
+        expiries = self._read_expiries(cluster, lags, deadline).items()
+        return {name: expiry.since_ms for name, expiry in expiries if expiry.since_ms}
+
+    def _read_expiries(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> dict[str, OffsetExpiry]:
+        return self._expiries.read(cluster, (lag for lag in lags if not lag.group.members and lag.total), deadline)
 
     def _read_retention_ahead(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> None:
         self._retention_ahead = {}
@@ -135,10 +144,9 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
             low_quota,
             lag.total,
             lag.is_fully_scaled,
-            young_for_s,
-            has_quit,
+            grace_s,
         )
-        for lag, _, verdicts, quota, low_quota, _, young_for_s, _, has_quit in groups
+        for lag, _, verdicts, quota, low_quota, _, grace_s, _ in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]
 
@@ -152,6 +160,23 @@ def require_past(cluster: Cluster, backlogs: Iterable[Backlog], deadline: Deadli
             "stopped or falls behind",
             "add --watch, or ask an administrator for "
             f"`acl grant --principal User:NAME --topic {OFFSETS_TOPIC} --operation read`",
+        )
+
+
+def require_verdicts(backlogs: Iterable[Backlog], now_ms: int) -> None:
+    """Raise OperationFailed if a group has no verdict, although its timestamps exceed its allowed delay."""
+
+    def may_be_late(entry: PartitionLag, verdict: LagVerdict) -> bool:
+        allowed_s = allowed_delay_s(verdict.cycle_s, is_unknown=verdict.lacks_cycle)
+        return bool(verdict.facts) and now_ms - (entry.oldest_ms or now_ms) > allowed_s * 1000
+
+    without_problem = (one for one in backlogs if not any(verdict.is_problem for _, verdict in one.partitions))
+    undecided = [one.group for one in without_problem if any(starmap(may_be_late, one.partitions))]
+    if undecided:
+        raise OperationFailed(
+            f"a first run cannot tell whether the unread records of {with_noun('group', undecided)} have waited, or "
+            "only have old timestamps",
+            "repeat the command in a minute, or add --watch",
         )
 
 

@@ -92,10 +92,8 @@ class Backlog(NamedTuple):
     """The lag of the whole group, including the partitions in which the group keeps up."""
     is_fully_scaled: bool = False
     """Each partition has a member of its own."""
-    young_for_s: float | None = None
-    """The age of a group that may be in one of its first cycles."""
-    has_quit: bool = False
-    """The group lately ran like a service, and records arrived after its last member left."""
+    grace_s: float = 0.0
+    """For how much longer the group's standstill may be a pause in one of its first cycles."""
 
     def unread(self, judged: Sequence[Judged]) -> UnreadCount:
         """Count the unread records of these partitions, and of the group's unmeasured partitions."""
@@ -109,6 +107,13 @@ class Onset(NamedTuple):
     at_ms: int
     is_minimum: bool = False
     burst_records: int = 0
+
+
+class HotKey(NamedTuple):
+    """The key with this share of a hot partition's newest records. The record at `offset` has that key."""
+
+    offset: int
+    share: float
 
 
 class Silence(NamedTuple):
@@ -186,7 +191,8 @@ class Evidence(NamedTuple):
     plans: Sequence[JournalledPlan] = ()
     """The team's changes, while a quota holds a group back."""
     silences: Mapping[str, Silence] = MappingProxyType({})
-    """Of the topics that have a limit in `limits.max_silence_ms`."""
+    """Of the topics that have a limit in `limits.max_silence_ms`, and of the steady topics that have gone silent."""
+    hot_keys: Mapping[tuple[str, int], HotKey] = MappingProxyType({})
 
 
 class Unexplained:

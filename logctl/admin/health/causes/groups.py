@@ -23,6 +23,7 @@ from logctl.admin.health.causes.model import (
     positional,
     read_remedy,
 )
+from logctl.admin.health.causes.mutes import batch_jobs_in
 from logctl.admin.health.causes.slow_groups import (
     burst_note,
     late_note,
@@ -44,9 +45,6 @@ from logctl.admin.plugins import hooks
 
 _PAST_STEP_MS: Final = 60_000
 """The past dates a standstill to within this time."""
-_LONGEST_FIRST_CYCLE_S: Final = 660.0
-"""Sinks commonly rotate their files every ten minutes."""
-_NO_PAUSES: Final = ("stuck-partition", "restarting", "rebalancing")
 
 
 def group_causes(evidence: Evidence) -> Iterator[Cause]:
@@ -56,22 +54,11 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
     for found in (*setup_causes(evidence), *given_up_causes(evidence)):
         by_kind.setdefault(found["kind"], []).append(found)
     advisers = hooks(lambda plugin: plugin.group_advice, GroupAdvice) if evidence.backlogs else []
+    jobs = batch_jobs_in(evidence.mutes)
     for whole in sorted(evidence.backlogs, key=_affected_records, reverse=True):
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = loss_cause(evidence, backlog) or expiry_cause(evidence, backlog)
-        throttled = throttled_cause(evidence, backlog)
-        standing = full_window_cause(evidence, backlog) or throttled or stalled_cause(evidence, backlog)
-        standing = standing or unowned_cause(evidence, backlog) or repeating_cause(evidence, backlog)
-        if not (standing or losing):
-            standing = stopped_cause(evidence, backlog) or overdue_cause(backlog) or slow_cause(evidence, backlog)
-            standing = (
-                standing or suspicion_note(evidence, backlog) or burst_note(evidence, backlog) or late_note(backlog)
-            )
-        if standing and standing is throttled:
-            standing["may_be_older"] = standing["since_ms"] is None
-        elif standing:
-            _date(standing, evidence, backlog)
-            standing["quiet_until_ms"] = _quiet_until_ms(evidence, backlog)
+        standing = _lag_cause(evidence, backlog, is_losing=bool(losing), is_job=backlog.group in jobs)
         if standing and not backlog.partitions[0][0].is_shared:
             history = ["group", "history", *positional(backlog.group)]
             standing["remedies"].append(read_remedy(SHOW_HISTORY, history))
@@ -91,6 +78,23 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
             else:
                 yield entry
         yield from with_groups_merged(notes)
+
+
+def _lag_cause(evidence: Evidence, backlog: Backlog, *, is_losing: bool, is_job: bool) -> Cause | None:
+    """Return why a group's records wait. The runs of a declared batch job may begin with records of any age."""
+    if throttled := throttled_cause(evidence, backlog):
+        throttled["may_be_older"] = throttled["since_ms"] is None
+    found = full_window_cause(evidence, backlog) or throttled or stalled_cause(evidence, backlog)
+    found = found or unowned_cause(evidence, backlog) or repeating_cause(evidence, backlog)
+    is_in_run = is_job and all(verdict.is_late and verdict.word == "behind" for _, verdict in _affected(backlog))
+    if not (found or is_losing or is_in_run):
+        found = stopped_cause(evidence, backlog) or overdue_cause(backlog) or slow_cause(evidence, backlog)
+        found = found or suspicion_note(evidence, backlog) or burst_note(evidence, backlog) or late_note(backlog)
+    if found and found is not throttled:
+        _date(found, evidence, backlog)
+        if backlog.grace_s and found["severity"] != "info":
+            found["severity"], found["quiet_until_ms"] = "info", evidence.now_ms + round(backlog.grace_s * 1000)
+    return found
 
 
 def _affected(backlog: Backlog) -> Sequence[Judged]:
@@ -122,16 +126,6 @@ def _date(found: Cause, evidence: Evidence, backlog: Backlog) -> None:
     elif verdict.still_s and (found["severity"] != "info" or found["kind"] == "group-stalled"):
         since_ms = found["since_ms"] = found["since_ms"] or evidence.now_ms - round(verdict.still_s * 1000)
         found["may_be_older"] = (entry.oldest_ms or 0) < since_ms - _PAST_STEP_MS
-
-
-def _quiet_until_ms(evidence: Evidence, backlog: Backlog) -> int | None:
-    """Return until when a young group's standstill may be a pause between two commits or two runs."""
-    verdicts = [verdict for _, verdict in _affected(backlog)]
-    may_pause = all(one.word in ("stalled", "stopped") and one.progress not in _NO_PAUSES for one in verdicts)
-    if backlog.young_for_s is None or not may_pause:
-        return None
-    left_s = _LONGEST_FIRST_CYCLE_S - max(verdict.still_s for verdict in verdicts)
-    return evidence.now_ms + round(left_s * 1000) if left_s > 0 else None
 
 
 def _unsubscribed(backlog: Backlog) -> Cause | None:

@@ -51,6 +51,9 @@ class Health(TypedDict):
         list[Cause], "root causes of cluster and consumer group problems; they do not affect the health verdict"
     ]
     muted: Annotated[int, "number of causes that are muted"]
+    observed_since_ms: Annotated[
+        int | None, "the first earlier round that this report builds on, in ms since 1970; null: there is none"
+    ]
 
 
 HEALTH = Listing(
@@ -80,7 +83,9 @@ HEALTH = Listing(
 )
 
 
-def health_item(report: HealthReport, names: list[str], causes: Sequence[Cause] = ()) -> Health:
+def health_item(
+    report: HealthReport, names: list[str], causes: Sequence[Cause] = (), observed_ms: int | None = None
+) -> Health:
     view = report.view
     return {
         "name": view.cluster_id or "",
@@ -101,6 +106,7 @@ def health_item(report: HealthReport, names: list[str], causes: Sequence[Cause] 
         ],
         "causes": list(causes),
         "muted": sum(cause["muted_until_ms"] is not None for cause in causes),
+        "observed_since_ms": observed_ms,
     }
 
 
@@ -200,8 +206,8 @@ def _cause_lines(cause: Cause) -> Iterator[str]:
     yield f"{cause['severity']}: {cause['title']}"
     yield f"  {cause['detail']}"
     yield from (f"  - {effect}" for effect in cause["effects"])
-    if needs_attention(cause) and (quiet_until_ms := cause.get("quiet_until_ms")):
-        yield f"  the group is new, so a watch holds back its first message until {iso_time(quiet_until_ms)[:19]}Z"
+    if quiet_until_ms := cause.get("quiet_until_ms"):
+        yield f"  the group is new and may be in its first cycle; a warning follows at {iso_time(quiet_until_ms)[:19]}Z"
     if cause["hint"]:
         yield f"  hint: {cause['hint']}"
     yield from (f"  {remedy['label']}: {remedy['command']}" for remedy in cause["remedies"])

@@ -95,7 +95,7 @@ class Cause(TypedDict):
         int | None, "since when the data behind this cause could not be read, in ms since 1970; null: checked"
     ]
     quiet_until_ms: Annotated[
-        int | None, "until when a watch sends no message, as a new group may be in its first cycles; null: no wait"
+        int | None, "until when a new group's standstill is only a note, in ms since 1970; null: no such wait"
     ]
 
 

@@ -2,25 +2,29 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.authors import PlanReader
-from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings, require_past
+from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings, require_past, require_verdicts
 from logctl.admin.health.causes.brokers import down_brokers
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.emergency_limits import EmergencyLimitReader
 from logctl.admin.health.causes.evidence import GROUPS, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.health.causes.growth import GrowthMeter, ReplicaId
 from logctl.admin.health.causes.hooks import BacklogFilter
+from logctl.admin.health.causes.hot_keys import hot_keys
 from logctl.admin.health.causes.model import Cause
 from logctl.admin.health.causes.mutes import mutes_at
 from logctl.admin.health.causes.onsets import OnsetReader
 from logctl.admin.health.causes.producer_quota import QuotaReader
 from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
+from logctl.admin.health.causes.round_store import KeptRounds, RoundStore
 from logctl.admin.health.causes.shared_samples import SharedSampler
 from logctl.admin.health.causes.silent_topics import SilenceReader
 from logctl.admin.health.causes.unfinished import UnfinishedWorkReader
@@ -45,10 +49,15 @@ from logctl.local.node_faults import faults_of
 _PATIENCE_S: Final = 10.0
 _LAG_PATIENCE_S: Final = 24.0
 """Reading the past of a large cluster's groups takes up to half of this time."""
+_COMMITS: Final = "commits in __consumer_offsets"
+_ENDS_EVERY_S: Final = 55.0
+_REUSE: Final = 50
+"""A watch stores its rounds again after this multiple of the CPU time that the last time took."""
 
 
 class CauseMonitor:
-    """Works out the causes of each report of a HealthMonitor. Unless all checks run, no group is read."""
+    """Works out the causes of each report of a HealthMonitor. Unless all checks run, no group is read.
+    `keeps_rounds`: the first round continues from the last round of an earlier process on this machine."""
 
     def __init__(
         self,
@@ -56,8 +65,13 @@ class CauseMonitor:
         limits: HealthThresholds | None = None,
         clock: Callable[[], float] = time.time,
         sampler: SharedSampler | None = None,
+        keeps_rounds: bool = False,
     ) -> None:
         self._complete = set(checks) == CHECKS.keys()
+        self._keeps_rounds = keeps_rounds and self._complete
+        self.store: RoundStore | None = None
+        self.observed_ms: int | None = None
+        """The time of the first round that the last round knew of; None if the last round was the first."""
         self._limits = limits or HealthThresholds()
         self._clock = clock
         self._meter = GrowthMeter()
@@ -68,6 +82,7 @@ class CauseMonitor:
         self._onsets = OnsetReader()
         self._plans = PlanReader()
         self._silence = SilenceReader([pattern for pattern, _ in self._limits.max_silence_ms])
+        self._next_ends_s = -math.inf
         self._unfinished = UnfinishedWorkReader()
         self._reuse = Reuse()
         self._groups = GroupReadings()
@@ -92,9 +107,16 @@ class CauseMonitor:
             self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
             self._log_dir_paths.update(log_dir_paths(view))
         for_groups = session.deadline.at_most(min(_LAG_PATIENCE_S, session.deadline.left_s * 0.8))
+        self.observed_ms = self.observed_ms or (self.evidence.now_ms if self.evidence else None)
+        if self._keeps_rounds and view.cluster_id and not self.store:
+            self._resume(RoundStore(view.cluster_id, session.context or ""), cluster)
         _, quota, unfinished = together(
             cluster,
-            lambda: self._read_groups(cluster, view, for_groups, session.watched),
+            lambda: together(
+                cluster,
+                lambda: self._read_groups(cluster, view, for_groups, session.watched),
+                lambda: self._read_silences(session, view),
+            ),
             lambda: self._read_producer_quota(session, view),
             lambda: self._read_unfinished(session, view),
         )
@@ -102,13 +124,9 @@ class CauseMonitor:
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
         evidence = evidence._replace(is_single_run=not session.watched, producer_quota=quota)
-        evidence = evidence._replace(unfinished_work=unfinished)
+        evidence = evidence._replace(unfinished_work=unfinished, silences=self._silence.silences)
         with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
-        if self._limits.max_silence_ms:
-            with self._reading("topics of --max-silence"):
-                self._silence.read(cluster, evidence, _share_of(session.deadline))
-            evidence = evidence._replace(silences=self._silence.silences)
         evidence = self._with_origins(session, evidence)
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)
@@ -120,7 +138,34 @@ class CauseMonitor:
         evidence = evidence._replace(unread=dict(self._unread), all_read_ms=earlier_ms if self._unread else now_ms)
         self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)
         self._causes = self._dated(causes_of(self.evidence._replace(previous_causes=self._causes)), now_ms)
+        if self.store and not self._reuse.is_fresh("store", view.taken_s):
+            with self._reuse.reading("store", view.taken_s, _REUSE):
+                self.store.save(self._kept(cluster, now_ms))
         return self._causes
+
+    def _resume(self, store: RoundStore, cluster: Cluster) -> None:
+        self.store = store
+        if kept := store.load(int(self._clock() * 1000), cluster.topic_ids):
+            self._sampler.monitor.resume(kept.lag)
+            self._silence.progress, self.observed_ms = kept.topics, kept.since_ms
+
+    def _kept(self, cluster: Cluster, now_ms: int) -> KeptRounds:
+        memory = self._sampler.monitor.memory()
+        return KeptRounds(now_ms, self.observed_ms or now_ms, cluster.topic_ids, memory, self._silence.progress)
+
+    def _read_silences(self, session: Session, view: ClusterView) -> None:
+        """Read the ends of all topics. Without a limit, a failure only means that there is no note."""
+        cluster, now_ms = session.cluster, int(self._clock() * 1000)
+        read = partial(
+            self._silence.read, cluster, view, now_ms, _share_of(session.deadline), is_watcher=session.watched
+        )
+        if self._limits.max_silence_ms:
+            with self._reading("topics of --max-silence"):
+                read()
+        elif self._complete and view.taken_s >= self._next_ends_s and not down_brokers(view) & view.brokers.keys():
+            self._next_ends_s = view.taken_s + _ENDS_EVERY_S
+            with suppress(LogctlError):
+                read()
 
     @contextmanager
     def _reading(self, name: str) -> Iterator[None]:
@@ -141,13 +186,15 @@ class CauseMonitor:
         return None
 
     def _with_origins(self, session: Session, evidence: Evidence) -> Evidence:
-        """Add the changes behind short retentions and reached quotas, and for a watcher the onsets of backlogs."""
+        """Add the changes behind short retentions and reached quotas, hot keys, and a watcher's onsets."""
         cluster, view = session.cluster, evidence.view
         if not self._complete or down_brokers(view) & view.brokers.keys():
             return evidence
         with suppress(LogctlError, OSError):
             limits = self._emergency_limits.read(cluster, evidence, _share_of(session.deadline))
             evidence = evidence._replace(emergency_limits=limits)
+        with suppress(LogctlError):
+            evidence = evidence._replace(hot_keys=hot_keys(cluster, evidence.backlogs, _share_of(session.deadline)))
         if any(backlog.quota for backlog in evidence.backlogs):
             with suppress(LogctlError, OSError):
                 evidence = evidence._replace(plans=self._plans.read(cluster))
@@ -187,9 +234,12 @@ class CauseMonitor:
             self._retention = self._reader.retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
             self._groups = groups._replace(backlogs=backlogs)
-        with self._reading("commits in __consumer_offsets"):
+        with self._reading(_COMMITS):
             if not is_watcher and self._sampler.monitor.has_unread_past:
                 require_past(cluster, self._groups.backlogs, deadline)
+        with self._reading("waits of late groups"):
+            if not (is_watcher or self.observed_ms or _COMMITS in self._unread):
+                require_verdicts(self._groups.backlogs, int(self._clock() * 1000))
         positions = None if GROUPS in self._unread else self._reader.positions
         self._reuse.keep_if_idle(
             "lag", view.taken_s, positions, cluster.client.traffic_bytes - before_bytes, FOR_FIGURES

@@ -31,7 +31,7 @@ class HealthRounds:
         self._waits = waits
         self._fails_on_warning = fails_on_warning
         self._monitor = HealthWithServices(checks, limits)
-        self._causes = CauseMonitor(self._monitor.broker_checks, limits)
+        self._causes = CauseMonitor(self._monitor.broker_checks, limits, keeps_rounds=True)
 
     def look(self, session: Session) -> View:
         """Read a round. The view's `observed` is the round's evidence."""
@@ -45,7 +45,8 @@ class HealthRounds:
                 {**cause, "unchecked_since_ms": evidence.now_ms} if cause["kind"] == "not-permitted" else cause
                 for cause in causes
             ]
-        item = health_item(report, self._monitor.checks, causes)
+        item = health_item(report, self._monitor.checks, causes, self._causes.observed_ms)
+        self._note_first_round(session)
         view = HEALTH.view([item], errors if outcome == "ok" else {}, cluster_id=report.view.cluster_id)
         shown = view if self._has_named_checks else folded(view, report.findings)
         return shown._replace(outcome=outcome, reported_errors=unread, observed=self._causes.evidence)
@@ -57,6 +58,16 @@ class HealthRounds:
             if self._waits and session.deadline.left_s < _CAUSES_S and not session.deadline.cancelled:
                 session = session.until(Deadline(_CAUSES_S))
             return report, self._causes.causes(session, report)
+
+    def _note_first_round(self, session: Session) -> None:
+        """Say what a single run without an earlier round could not know, if a group lags."""
+        store, evidence = self._causes.store, self._causes.evidence
+        is_alone = store and (store.failure or not self._causes.observed_ms)
+        if store and is_alone and evidence and evidence.backlogs and not session.watched:
+            session.front_end.note(
+                f"{store.failure or 'no earlier run is stored'}, so the waits of groups come from timestamps and "
+                "recent commits; earlier warnings and topics that have gone silent are unknown"
+            )
 
     def _outcome(self, report: HealthReport, causes: Sequence[Cause]) -> ReadOutcome:
         """Return the outcome. Unread data has its own exit code, and so does not count as a warning."""

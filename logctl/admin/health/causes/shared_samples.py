@@ -22,6 +22,13 @@ _PATIENCE_S: Final = 2.0
 _REUSE: Final = 25
 """Health reuses a sample for this multiple of the CPU time that the sample took."""
 
+_WALL_OFFSET_S: Final = time.time() - time.monotonic()
+
+
+def steady_wall_s() -> float:
+    """Return a time that never jumps within a process, and that other processes can compare with theirs."""
+    return time.monotonic() + _WALL_OFFSET_S
+
 
 class JudgedSample(NamedTuple):
     """`failures`: what could not be measured."""
@@ -34,7 +41,7 @@ class SharedSampler:
     """The reader that comes first takes the sample, and the other reader waits for that sample."""
 
     def __init__(
-        self, clock: Callable[[], float] = time.monotonic, cpu_clock: Callable[[], float] = time.thread_time
+        self, clock: Callable[[], float] = steady_wall_s, cpu_clock: Callable[[], float] = time.thread_time
     ) -> None:
         self.monitor = LagMonitor(GroupSelection(), clock=clock)
         self._clock, self._reuse = clock, Reuse(cpu_clock)

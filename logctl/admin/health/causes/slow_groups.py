@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.health.causes.authors import last_quota_change, moment_text
@@ -15,6 +15,7 @@ from logctl.admin.health.causes.backlog_wording import (
     oldest_of,
     partition_effects,
     partition_name,
+    record_remedy,
 )
 from logctl.admin.health.causes.evidence import Backlog, Evidence
 from logctl.admin.health.causes.model import (
@@ -30,6 +31,7 @@ from logctl.admin.lag.words import (
     MORE_CONSUMERS,
     MORE_MEMBERS,
     STALL_ADVICE,
+    hot_advice,
 )
 from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.listings.wording import counted
@@ -41,6 +43,10 @@ _LIMIT: Final = "consumer_byte_rate"
 _QUOTA_AGE_MS: Final = 30_000
 """The quotas are not read in every round, so the journal may be this far ahead."""
 _NOTED_AFTER_MS: Final = 120_000
+_LATE_TITLES: Final[Mapping[str | None, str]] = {
+    "overdue": "exceeds its allowed delay",
+    "catching-up": "is catching up",
+}
 
 
 def throttled_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
@@ -53,7 +59,7 @@ def throttled_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
 def overdue_cause(backlog: Backlog) -> Cause | None:
     """Return the cause for records that are older than the group's declared delay."""
     late = [judged for judged in backlog.partitions if judged[1].progress == "overdue" and judged[1].word]
-    if not late:
+    if not late or any(verdict.is_late or verdict.hot_share for _, verdict in late):
         return None
     entry, verdict = oldest_of(late)
     advice = "start the group's consumers" if verdict.word == "stopped" else "check that the consumers run and keep up"
@@ -69,36 +75,51 @@ def overdue_cause(backlog: Backlog) -> Cause | None:
 
 
 def slow_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
-    slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind")]
+    """Return the cause for a group that reads too little, or is late for any other reason."""
+    slow = [judged for judged in backlog.partitions if judged[1].is_slow or judged[1].is_late]
     if not slow:
         return None
-    unread, growth = backlog.unread(slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
+    slow.sort(key=lambda judged: -(judged[0].lag or 0))
+    (entry, verdict), growth = slow[0], sum(verdict.lag_rate or 0.0 for _, verdict in slow)
     is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
-    progress, burst = slow[0][1].progress, burst_text(evidence, backlog.group)
-    hint = MORE_MEMBERS if slow[0][0].is_shared else FASTER_CONSUMERS if backlog.is_fully_scaled else MORE_CONSUMERS
-    detail = unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else "") + age_text(evidence, slow)
+    hint = MORE_MEMBERS if entry.is_shared else FASTER_CONSUMERS if backlog.is_fully_scaled else MORE_CONSUMERS
+    title = "is falling behind" if is_growing else _LATE_TITLES.get(verdict.progress, "stays behind")
+    details = [burst_text(evidence, backlog.group), backlog.unread(slow).text]
+    details[1] += (f" (+{rate_count_text(growth)})" if growth > 0 else "") + age_text(evidence, slow)
+    remedies = []
+    if (verdict.is_late or verdict.progress == "overdue") and not is_growing:
+        details.append(f"in {partition_name(entry)}, {verdict.reason}")
+    if verdict.hot_share:
+        hint = hot_advice(partition_name(entry), verdict.hot_share)
+        details.append(f"{partition_name(entry)} has {verdict.hot_share:.0%} of its topic's load")
+        if key := evidence.hot_keys.get(entry[:2]):
+            details[-1] += f", and one key has {key.share:.0%} of its newest records"
+            remedies = [record_remedy("show a record with that key", *entry[:2], key.offset) | {"record": None}]
+    if verdict.progress == "catching-up" and not is_growing:
+        hint = f"wait for the group to catch up; to be faster: {hint}"
     if 3 * growth <= sum(verdict.produce_rate or 0.0 for _, verdict in slow) or not is_growing:
         hint += f"; if the group is late by design, {delay_advice(backlog)}"
     return cause(
         "group-falling-behind",
         "warning",
         f"group {backlog.group}",
-        f"Group {backlog.group} {STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
-        f"{burst}; {detail}" if burst else detail,
-        hint=STALL_ADVICE.get(progress, hint),
+        f"Group {backlog.group} {STALL_TITLES.get(verdict.progress, title)}",
+        "; ".join(filter(None, details)),
+        hint=STALL_ADVICE.get(verdict.progress, hint),
         effects=partition_effects(slow),
+        remedies=remedies,
     )
 
 
 def late_note(backlog: Backlog) -> Cause | None:
-    """Return a note with the facts about a late group that has no verdict."""
+    """Return a note with the facts about a group that has no verdict, and is still within its allowed delay."""
     if not (late := [judged for judged in backlog.partitions if judged[1].facts]):
         return None
     return cause(
-        "group-falling-behind",
+        "group-falling-behind" if backlog.members else "group-stopped",
         "info",
         f"group {backlog.group}",
-        f"Group {backlog.group} is late",
+        f"Group {backlog.group} {'is late' if backlog.members else 'has no members'}",
         oldest_of(late)[1].facts,
         hint=deciding_command(backlog),
         effects=partition_effects(late),

@@ -196,8 +196,6 @@ def stopped_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
     stuck = [judged for judged in backlog.partitions if judged[1].word == "stopped"]
     if not stuck or any(verdict.progress == "overdue" for _, verdict in stuck):
         return None
-    is_written = any(verdict.produce_rate or verdict.progress == "lag-growing" for _, verdict in stuck)
-    is_lasting = any(verdict.is_confirmed for _, verdict in stuck)
     unread = backlog.partitions  # includes the backlogs that are too recent for a verdict
     hint = f"start the group's consumers; if the group is a job that runs at intervals, {delay_advice(backlog)}"
     topic = stuck[0][0].topic
@@ -206,7 +204,7 @@ def stopped_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
         hint = f"dead letters wait; if the group belongs to a redrive, run {redrive}; otherwise {hint}"
     return cause(
         "group-stopped",
-        "warning" if (is_written or backlog.has_quit) and is_lasting else "info",
+        "warning" if any(verdict.is_problem for _, verdict in stuck) else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} has no members",
         f"no members, {_unread_text(evidence, backlog, unread)}",

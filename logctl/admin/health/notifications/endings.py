@@ -1,22 +1,20 @@
 """Distinguishes a cause that has ended from a cause that a round could not see.
 
-A group's lag has one rule. The problem ends when the group's oldest unread record has become young again through the
-consumer's own work, or when the group is gone. A record is young if the group's commit interval, its declared
-delay, or a habit that the group had before the problem explains the record's age. A sickness that lasts or repeats
-looks like a habit, so a habit that is learnt later ends nothing. No problem ends in a round in which the lag grows,
-unless the delay is declared, or a job has returned to its earlier schedule for several runs.
+The floor of lag keeps a group's cause until the group has caught up. The problem ends when the group then keeps up
+through its consumer's own work, or when the group is gone. No problem ends in a round in which the lag grows, unless
+the group's delay is declared.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from logctl.admin.groups.commit_pattern import PATIENCE_S, recent_logs
 from logctl.admin.health.causes.brokers import down_brokers
 from logctl.admin.health.causes.evidence import GROUPS, Evidence
 from logctl.admin.health.causes.incidents import Incident
-from logctl.admin.health.causes.model import Cause, is_unchecked
+from logctl.admin.health.causes.model import is_unchecked
 from logctl.admin.health.causes.recovery import measure_recovery
 from logctl.admin.health.notifications.problems import LAG_KINDS, Problem
 from logctl.admin.lag.resets import ends_with_reset
@@ -28,11 +26,6 @@ from logctl.common.errors import AccessDenied, LogctlError
 if TYPE_CHECKING:
     from logctl.admin.groups.lag_figures import PartitionLag
     from logctl.admin.lag.verdict import LagVerdict
-
-_LATE: Final = 1.1
-"""By how much a wait may exceed the earlier habit."""
-_PAUSES: Final = 3
-"""For this many of its pauses a job must have kept its schedule."""
 
 
 def gaps_of(evidence: Evidence) -> list[str]:
@@ -51,7 +44,7 @@ def has_recovered(evidence: Evidence, gaps: Sequence[str], deleted: Collection[s
             return True
         if group not in evidence.checked_groups:
             return None
-        return _has_caught_up(evidence, group, problem) if cause["kind"] in LAG_KINDS else True
+        return _has_caught_up(evidence, group) if cause["kind"] in LAG_KINDS else True
     if cause["kind"] != "broker-down" and (
         set(gaps) - set(problem.gaps) or (is_unchecked(cause) and _is_late(evidence))
     ):
@@ -60,23 +53,14 @@ def has_recovered(evidence: Evidence, gaps: Sequence[str], deleted: Collection[s
     return None if recovery is None else recovery.is_complete
 
 
-def usual_wait_s(evidence: Evidence, cause: Cause) -> float:
-    """Return the longest wait that the habits of a cause's group explain now."""
-    backlogs = (one for one in evidence.backlogs if one.group == cause["subject"].partition(" ")[2])
-    return max((verdict.usual_s for backlog in backlogs for _, verdict in backlog.partitions), default=0.0)
-
-
-def _has_caught_up(evidence: Evidence, group: str, problem: Problem) -> bool | None:
+def _has_caught_up(evidence: Evidence, group: str) -> bool | None:
     """Return True if the consumer keeps up, False while the next rounds must show that, and otherwise None."""
-    partitions = [pair for backlog in evidence.backlogs if backlog.group == group for pair in backlog.partitions]
-    excused = [verdict for _, verdict in partitions if verdict.excused_s]
-    if group in evidence.reset_groups or any(verdict.excused_s > _LATE * problem.usual_s for verdict in excused):
+    if group in evidence.reset_groups:
         return None
+    partitions = [pair for backlog in evidence.backlogs if backlog.group == group for pair in backlog.partitions]
     if doubtful := [(entry, verdict) for entry, verdict in partitions if not _is_explained(verdict)]:
         return False if all(_is_new(entry, verdict, evidence.now_ms) for entry, verdict in doubtful) else None
-    if any(verdict.progress == "between-runs" for verdict in excused):
-        return evidence.now_ms - (problem.gone_ms or evidence.now_ms) >= _PAUSES * problem.usual_s * 1000
-    is_declared = any(verdict.progress == "delayed" and not verdict.excused_s for _, verdict in partitions)
+    is_declared = any(verdict.progress == "delayed" and not verdict.waited_s for _, verdict in partitions)
     return is_declared or group not in evidence.growing_groups
 
 

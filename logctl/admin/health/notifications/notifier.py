@@ -18,7 +18,6 @@ from logctl.admin.health.notifications.endings import (
     deleted_groups,
     gaps_of,
     has_recovered,
-    usual_wait_s,
     with_earlier_resets,
 )
 from logctl.admin.health.notifications.messages import Notification, notification_of
@@ -80,7 +79,7 @@ class HealthNotifier:
         judge = partial(has_recovered, evidence, gaps, deleted)
         open_keys = {problem_key(problem.cause) for problem in problems}  # a cause's subject can change
         causes = [cause for cause in item["causes"] if self._scope.includes(cause) or problem_key(cause) in open_keys]
-        return WatchRound(evidence.now_ms, self._interval_ms, causes, judge, gaps, partial(usual_wait_s, evidence))
+        return WatchRound(evidence.now_ms, self._interval_ms, causes, judge, gaps)
 
     def _verify_patterns(self, evidence: Evidence) -> None:
         """Warn once of each pattern that matches nothing, as soon as the names are known. In the first round, raises

@@ -1,6 +1,6 @@
 """Decides what to announce. `advance` is a pure state machine over the rounds of a watch.
 
-    waiting   the cause was reported, but is new or muted, or its group may be in a first cycle
+    waiting   the cause was reported, but is new or muted
     open      the beginning was announced; only a worse state, or a further record to skip, is announced again
     ended     the end was announced; the problem is remembered for a while, to recognise flapping
 
@@ -45,7 +45,6 @@ class Problem(NamedTuple):
     `is_restored`: only an earlier process saw the cause. `record`: of the last announced stall.
     `skips`: the records whose skip was announced. `new_stalls`: the returns that counted as new problems.
     `title`: as last announced. The end repeats that title, because a repair can change the cause's own title.
-    `usual_s`: the wait that a group's habits explained when the cause was first reported.
     `reported_ms`: the minute of the last round that reported the cause; 0 in the state of an earlier release.
     `paused_ms`: since when an announced loss of records, or risk of a loss, has not been reported."""
 
@@ -65,7 +64,6 @@ class Problem(NamedTuple):
     skips: Sequence[str] = ()
     new_stalls: int = 0
     was_losing: bool = False
-    usual_s: float = 0.0
     reported_ms: int = 0
     paused_ms: int | None = None
 
@@ -90,14 +88,13 @@ class WatchState(NamedTuple):
 
 class WatchRound(NamedTuple):
     """`has_recovered` judges a problem whose cause is not reported, and returns None if the round gives no sign of an
-    end. `gaps`: the names of what the round could not read. `usual_s` gives a new problem's field of that name."""
+    end. `gaps`: the names of what the round could not read."""
 
     now_ms: int
     interval_ms: int
     causes: Sequence[Cause]
     has_recovered: Callable[[Problem], bool | None]
     gaps: Sequence[str] = ()
-    usual_s: Callable[[Cause], float] = lambda _: 0.0
 
 
 def problem_key(cause: Cause) -> str:
@@ -166,33 +163,32 @@ def _by_key(problems: Sequence[Problem]) -> tuple[dict[str, Problem], list[Probl
     return known, [one for one in problems if one.is_open and one is not known[problem_key(one.cause)]]
 
 
-def _leading_cause(problem: Problem | None, causes: Sequence[Cause], now_ms: int) -> Cause:
+def _leading_cause(problem: Problem | None, causes: Sequence[Cause]) -> Cause:
     """Return the cause that stands for a problem: the worst cause that is news, or else the worst cause."""
 
     def rank(cause: Cause) -> tuple[bool, ...]:
         is_news = False
         if problem is not None and problem.is_open:
             is_news = _follow_up(problem, _as_announced(problem._replace(cause=cause))) is not None
-        is_due = needs_attention(cause) and not _is_quiet(cause, now_ms)
-        return is_due, not is_unchecked(cause), is_news, cause["severity"] == "critical", cause["kind"] == _LOSING
+        return (
+            needs_attention(cause),
+            not is_unchecked(cause),
+            is_news,
+            cause["severity"] == "critical",
+            cause["kind"] == _LOSING,
+        )
 
     return max(causes, key=rank)
 
 
-def _is_quiet(cause: Cause, now_ms: int) -> bool:
-    return now_ms < (cause.get("quiet_until_ms") or 0)
-
-
 def _reported(problem: Problem | None, causes: Sequence[Cause], health: WatchRound) -> Problem:
-    cause = _leading_cause(problem, causes, health.now_ms)
+    cause = _leading_cause(problem, causes)
     minute_ms = health.now_ms - health.now_ms % 60_000  # the state is written whenever it changes
     new = Problem(cause, health.now_ms, health.gaps, reported_ms=minute_ms)
     if problem is None or not _is_remembered(problem, health.now_ms):
-        return new._replace(usual_s=health.usual_s(cause))
+        return new
     if problem.ended_ms is not None:
-        return new._replace(
-            is_flapping=True, record=problem.record, new_stalls=problem.new_stalls, usual_s=problem.usual_s
-        )
+        return new._replace(is_flapping=True, record=problem.record, new_stalls=problem.new_stalls)
     problem = problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False, reported_ms=minute_ms)
     return _with_paused_loss(problem, causes, health.now_ms)
 
@@ -218,9 +214,7 @@ def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound)
         transition = _follow_up(problem, announced)
         return announced if transition else problem, transition
     is_confirmed = health.now_ms - problem.seen_ms >= CONFIRMATION_MS or health.interval_ms > _LONG_INTERVAL_MS
-    if not is_confirmed or _is_quiet(problem.cause, health.now_ms):
-        return problem, None
-    if any(_may_follow_from(outage, problem, health.now_ms) for outage in outages):
+    if not is_confirmed or any(_may_follow_from(outage, problem, health.now_ms) for outage in outages):
         return problem, None
     return announced._replace(announced_ms=health.now_ms), "returned" if announced.is_flapping else "began"
 

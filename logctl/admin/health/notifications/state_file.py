@@ -49,7 +49,9 @@ class WatchStateFile:
             if stored["version"] != _VERSION:
                 raise ValueError(stored["version"])
             self.told_ms = {key: int(at_ms) for key, at_ms in dict(stored.get("told_ms", {})).items()}
-            problems = [Problem(**fields) for fields in stored["problems"]]
+            problems = [
+                Problem(**{name: one[name] for name in Problem._fields if name in one}) for one in stored["problems"]
+            ]
             return after_restart(WatchState(problems, [ProblemEvent(**fields) for fields in stored["outbox"]]))
         except FileNotFoundError, NotADirectoryError:
             pass

@@ -46,7 +46,7 @@ def test_a_wrong_limit_is_refused(logctl, text):
     ("progress", "write", "expected"),
     [
         (TopicProgress(5, 900), LastWrite(100), Silence(100)),
-        (TopicProgress(5, 900, has_grown=True), LastWrite(100), Silence(900)),
+        (TopicProgress(5, 900, before_ms=800), LastWrite(100), Silence(900)),
         (TopicProgress(5, 900), LastWrite(doubt="all records were deleted"), Silence(900, is_minimum=True)),
     ],
 )

@@ -9,14 +9,12 @@ from unittest.mock import patch
 from support.fakes.cluster_views import SOUND
 from support.ordinary_site.simulated.application import GROUP, LIBRDKAFKA, TOPIC, wall_ms
 from support.ordinary_site.simulated.stories import FAULT
-from support.ordinary_site.simulated.watcher import Watcher
+from support.ordinary_site.simulated.watcher import Store, Watcher
 
-from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.notifications import endings
 from logctl.admin.health.notifications.problems import Problem, WatchRound, WatchState, advance, after_restart
-from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 
 ROUND_S = 30
@@ -38,10 +36,7 @@ class Pager:
         with patch.object(endings, "recent_logs", lambda *_: {GROUP: log} if log else {}):
             evidence = endings.with_earlier_resets(None, evidence, self.state.problems, None)
         judge = partial(endings.has_recovered, evidence, (), ())
-        usual_s = partial(endings.usual_wait_s, evidence)
-        state = advance(
-            self.state, WatchRound(evidence.now_ms, interval_s * 1000, statement.causes, judge, (), usual_s)
-        )
+        state = advance(self.state, WatchRound(evidence.now_ms, interval_s * 1000, statement.causes, judge))
         self.messages += [(at_s, event.transition, event.cause["title"]) for event in state.outbox]
         self.state = state._replace(outbox=[])
 
@@ -59,7 +54,7 @@ def on_call(play, seed, until_s=1500, restart_s=None):
         pager.add(app.now_s, statement, log=GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))]))
         yield watcher, statement, pager
         if restart_s and watcher.app.now_s >= restart_s:
-            restart_s, watcher.monitor = None, LagMonitor(GroupSelection(), clock=lambda: watcher.app.now_s)
+            restart_s, watcher.monitor = None, Store(watcher.monitor).resumed(lambda: watcher.app.now_s)
             watcher.monitor.is_watcher = True
             pager.restart()
 

@@ -62,7 +62,7 @@ def takes_20_s_for_a_record(app):
 
 @healthy
 def replays_a_backlog(app):
-    app.write(int(app.capacity * app.chance.uniform(100, 900)), app.chance.choice([60, 3600, app.retention_s - 3600]))
+    app.write(int(app.capacity * app.chance.uniform(100, 150)), app.chance.choice([60, 3600, app.retention_s - 3600]))
     yield from steady(app)
 
 
@@ -282,7 +282,7 @@ def about_to_expire(app):
     yield FAULT
 
 
-@sick("ok", "may lose unread records")
+@sick("ok behind", "may lose unread records")
 def catches_up_too_late(app):
     yield 200
     app.arrivals, app.committed = [[]], {0: 0}

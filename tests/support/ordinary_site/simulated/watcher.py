@@ -15,12 +15,16 @@ from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.groups import group_causes
+from logctl.admin.health.causes.mutes import Mute
+from logctl.admin.health.causes.round_store import KeptRounds, decoded, encoded
 from logctl.admin.lag import spans
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.client.admin.group_kinds import SHARE
+
+_JOB = Mute(f"group-stopped group {GROUP}", 2**62)
 
 
 def past_times_ms(now_ms):
@@ -49,12 +53,14 @@ class SimulatedProbes(NamedTuple):
 
     app: Application
     may_read_commits: bool
+    clock_error_s: int = 0
     broker_count: int = 1
 
     def pasts(self, prompt, late):
         if not self.may_read_commits:
             return {}, {}
-        app, times_ms = self.app, past_times_ms(wall_ms(self.app.now_s))
+        app, now_ms = self.app, wall_ms(self.app.now_s + self.clock_error_s)
+        times_ms = past_times_ms(now_ms)
         log = _log_since(GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))]), times_ms[0])
 
         def end_at(number, at_ms):
@@ -63,7 +69,7 @@ class SimulatedProbes(NamedTuple):
 
         rows = [row for lag in late for row in lag.partitions if row.end is not None]
         ends = {row[:2]: [min(row.end, end_at(row.partition, at_ms)) for at_ms in times_ms] for row in rows}
-        pasts = {GROUP: chosen_past(late[0], log, ends, wall_ms(app.now_s))} if late else {}
+        pasts = {GROUP: chosen_past(late[0], log, ends, now_ms)} if late else {}
         return {GROUP: log} if prompt else {}, pasts
 
     def allowed_delays(self):
@@ -90,6 +96,11 @@ class Statement(NamedTuple):
         return [cause["title"] for cause in self.causes if cause["severity"] != "info"]
 
     @property
+    def faults(self):
+        """The warnings, and the notes that are warnings once a new group's grace has ended."""
+        return [cause["title"] for cause in self.causes if cause["severity"] != "info" or cause["quiet_until_ms"]]
+
+    @property
     def offers_skip(self):
         return any("to_offset" in remedy["arguments"] for cause in self.causes for remedy in cause["remedies"])
 
@@ -110,9 +121,23 @@ def statement_of(monitor, lag, now_ms, retention=None, is_batch_job=False, is_si
             retention=retention or {},
             share_groups=shares,
             is_single_run=is_single_run,
+            mutes={_JOB.name: _JOB} if is_batch_job else {},
         )
     )
     return Statement(judged, [cause for cause in causes if not (is_batch_job and cause["kind"] == "group-stopped")])
+
+
+class Store:
+    """Hands the rounds of one monitor to the next, in the format of the file."""
+
+    def __init__(self, monitor=None):
+        self._monitor = monitor
+
+    def resumed(self, clock):
+        earlier, self._monitor = self._monitor, LagMonitor(GroupSelection(), clock=clock)
+        if earlier:
+            self._monitor.resume(decoded(encoded(KeptRounds(0, 0, lag=earlier.memory()))).lag)
+        return self._monitor
 
 
 class Watcher:
@@ -125,13 +150,13 @@ class Watcher:
         self.probes = SimulatedProbes(self.app, chance.random() < 0.7)
         self.monitor = LagMonitor(GroupSelection(), clock=lambda: self.app.now_s)
         self.monitor.is_watcher = True
-        self._events, self._event_s, self._sample_s = play(self.app), 0, chance.randint(1, 200)
+        self._events, self._event_s, self.sample_s = play(self.app), 0, chance.randint(1, 200)
 
     def statements(self, until_s):
         while self.app.now_s < until_s:
             self.play(1)
-            if self.app.now_s >= self._sample_s:
-                self._sample_s += self.every_s * self.app.chance.uniform(0.9, 1.1)
+            if self.app.now_s >= self.sample_s:
+                self.sample_s += self.every_s * self.app.chance.uniform(0.9, 1.1)
                 yield from self._sampled(self.monitor, self.probes)
 
     def play(self, span_s):
@@ -143,19 +168,19 @@ class Watcher:
                     self._event_s += event
             self.app.tick()
 
-    def single_run(self, clock_error_s=0):
+    def single_run(self, clock_error_s=0, store=None):
         """Return what a command says that starts now; None if the group cannot be read."""
-        monitor = LagMonitor(GroupSelection(), clock=lambda: self.app.now_s)
-        statement = next(self._sampled(monitor, SimulatedProbes(self.app, True), clock_error_s), None)
+        monitor = (store or Store()).resumed(lambda: self.app.now_s)
+        statement = next(self._sampled(monitor, SimulatedProbes(self.app, True, clock_error_s)), None)
         if wait_s := monitor.second_sample_s():
             self.play(math.ceil(wait_s))
-            return next(self._sampled(monitor, SimulatedProbes(self.app, True), clock_error_s), statement)
+            return next(self._sampled(monitor, SimulatedProbes(self.app, True, clock_error_s)), statement)
         return statement
 
-    def _sampled(self, monitor, probes, clock_error_s=0):
+    def _sampled(self, monitor, probes):
         app = self.app
         lags = [] if app.is_coordinator_down else [app.sample()]
-        monitor.add(lags, app.now_s, wall_ms(app.now_s + clock_error_s))
+        monitor.add(lags, app.now_s, wall_ms(app.now_s + probes.clock_error_s))
         monitor.probe(lags, probes)
         retention = {TOPIC: RetentionRules(retention_ms=app.retention_s * 1000)}
         for lag in lags:

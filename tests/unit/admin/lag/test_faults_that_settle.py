@@ -45,7 +45,7 @@ def test_a_delay_is_not_usual_while_the_log_shows_that_it_grew():
 def test_a_delay_that_fills_the_whole_past_is_usual_and_ends_no_problem():
     assert command_at(3000, stays_level).judged.verdict.progress == "delayed"
     *_, (_, statement, pager) = on_call(stays_level, 0, 3100)
-    assert statement.judged.verdict.progress == "delayed"
+    assert statement.warnings == ["Group app stays behind"]
     assert [kind for _, kind, _ in pager.messages if kind != "worsened"] == ["began"]
 
 
@@ -68,7 +68,7 @@ def dies(app, run_s=1500, written_s=30):
 @pytest.mark.parametrize("after_s", [300, 700, 1050])
 @pytest.mark.parametrize(("run_s", "written_s"), [(1500, 30), (1500, 320), (180, 320), (25, 30)])
 def test_a_dead_consumer_of_a_quiet_topic_is_a_warning(run_s, written_s, after_s):
-    assert command_at(run_s + after_s, dies, run_s=run_s, written_s=written_s).warnings == NO_MEMBERS
+    assert command_at(run_s + after_s, dies, run_s=run_s, written_s=written_s).faults == NO_MEMBERS
 
 
 def test_a_group_that_left_before_the_past_is_a_note():

@@ -258,7 +258,7 @@ def test_a_group_is_as_well_as_its_worst_partition() -> None:
     dead = LagVerdict("stopped", "nobody", 0.0, 1.0)
     unknown = LagVerdict(None, "the group has no committed offset")
     judged = judge_group([("t-0", fine), ("t-1", dead), ("t-2", dead), ("t-3", slow)], [0, 5, 6, 2])
-    assert (judged.word, judged.reason, judged.commit_rate) == ("stopped", "t-1: nobody (and 1 more partition)", 11.0)
+    assert (judged.word, judged.reason, judged.commit_rate) == ("stopped", "t-2: nobody (and 1 more partition)", 11.0)
     partly_known = judge_group([("t-0", fine), ("t-1", unknown)], [0, None])
     assert partly_known[:2] == (None, "t-1: the group has no committed offset")
     assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "the group has read all records")

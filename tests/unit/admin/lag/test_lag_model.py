@@ -16,7 +16,7 @@ from logctl.admin.lag import late_groups
 from logctl.admin.lag.evidence import Membership, Standstill, Wait, is_cleared
 from logctl.admin.lag.judge import LagLimits, _Judge, _Position
 from logctl.admin.lag.listing import catch_up_text
-from logctl.admin.lag.model import LagModel, _with_allowed_delay
+from logctl.admin.lag.model import LagModel
 from logctl.admin.lag.past import GroupPast, add_past
 from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
@@ -335,12 +335,6 @@ def test_a_declared_delay_decides_by_the_oldest_unread_record(members, rate, age
     assert (verdict.word, verdict.progress) == state
 
 
-def test_a_declared_delay_replaces_the_excuse_of_a_habit():
-    usual = LagVerdict("ok", "as usual", progress="delayed", excused_s=100)
-    declared = _with_allowed_delay(usual, row(0, 0, 5000)._replace(oldest_ms=0), 900, 100_000)
-    assert (declared.word, declared.progress, declared.excused_s) == ("ok", "delayed", 0)
-
-
 @pytest.mark.parametrize(("rewinds", "progress"), [(2, None), (3, "repeating")])
 def test_a_position_that_keeps_going_back_is_repeating(rewinds, progress):
     verdict = judged_after(*(look(row(0, offset, 900)) for offset in [50, 0] * rewinds))
@@ -370,17 +364,17 @@ def test_an_idle_group_is_judged_anew_when_its_figures_change() -> None:
 
 
 @pytest.mark.parametrize(
-    ("earlier", "allowed_s", "later_s", "young_for_s"),
-    [([["other"], []], 0, 10, 10), ([[]], 0, 10, None), ([["other"]], 60, 10, None), ([["other"]], 0, 86_400, None)],
+    ("earlier", "allowed_s", "later_s", "grace_s"),
+    [([["other"], []], 0, 100, 560), ([[]], 0, 100, 0), ([["other"]], 60, 100, 0), ([["other"]], 0, 700, 0)],
 )
-def test_a_group_is_young_for_a_while_if_an_earlier_listing_lacked_it(earlier, allowed_s, later_s, young_for_s) -> None:
+def test_a_group_has_a_grace_if_an_earlier_listing_lacked_it(earlier, allowed_s, later_s, grace_s) -> None:
     model, now = LagModel(), look(row(0, 5, 9))
     model.allowed_delays = {"g": allowed_s}
     for at_s, names in enumerate(earlier):
         model.add(at_s, [look(row(0, 5, 9), name=name) for name in names])
-    model.add(10, [now])
-    model.add(10 + later_s, [now])
-    assert model.judge(now).young_for_s == young_for_s
+    for at_s in range(10, later_s + 11, 10):
+        model.add(at_s, [now])
+    assert model.judge(now).grace_s == grace_s
 
 
 @pytest.mark.parametrize(
@@ -416,12 +410,12 @@ def test_a_topic_that_a_consumer_without_membership_commits_is_not_unsubscribed(
     assert watched(*samples).judge(samples[-1]).verdict.word == "ok"
 
 
-@pytest.mark.parametrize(("from_s", "until_s", "is_young"), [(59, 70, True), (60, 135, False), (100, 136, True)])
-def test_a_commit_in_its_second_minute_shows_that_a_new_group_has_no_long_cycle(from_s, until_s, is_young) -> None:
+@pytest.mark.parametrize(("from_s", "wait_s", "is_new"), [(59, 5, True), (60, 5, False), (300, 280, True)])
+def test_a_prompt_commit_after_its_first_minute_shows_that_a_group_has_no_long_cycle(from_s, wait_s, is_new) -> None:
     evidence = watched(look(row(0, 5, 9))).evidence["g"]
-    evidence.young_since_s = 0
-    evidence.add_move(from_s, until_s)
-    assert math.isfinite(evidence.young_since_s) == is_young
+    evidence.born_s = 0
+    evidence.add_move(from_s, Wait(from_s, wait_s))
+    assert evidence.is_new == is_new
 
 
 @pytest.mark.parametrize(
@@ -446,7 +440,7 @@ def test_a_group_is_new_only_if_the_log_has_its_whole_life(members, joined, is_c
     evidence = watched(look(row(0, 5, 9, READER if members else None), members=members)).evidence["g"]
     log = GroupLog({("t", 0): [LoggedCommit(990_000, 5)]}, [MemberChange(980_000, frozenset(["m-1"]))] * joined, [])
     add_past(evidence, GroupPast(log, [], {}, is_cut_off))
-    assert evidence.young_since_s == since_s
+    assert evidence.born_s == since_s
 
 
 @pytest.mark.parametrize(
@@ -456,11 +450,12 @@ def test_a_group_is_new_only_if_the_log_has_its_whole_life(members, joined, is_c
         (READER, 9, 1005, 10, False),
         (None, 9, 1005, 10, True),
         (None, 5, 900, 10, False),
-        (None, 9, 900, 86_400, False),
+        (READER, 9, 1050, 60, False),
+        (READER, 9, 900, 86_400, True),
     ],
 )
 def test_the_past_is_read_for_old_or_unowned_records_that_samples_do_not_cover(member, end, oldest_s, step_s, is_late):
-    now = look(row(0, 5, end, member)._replace(oldest_ms=oldest_s * 1000))
+    now = look(row(0, 5, end, member)._replace(oldest_ms=oldest_s * 1000, oldest_offset=5))
     evidence = watched(now, now, step_s=step_s).evidence["g"]
     assert late_groups._is_late(evidence) == is_late
 
@@ -539,16 +534,10 @@ def test_old_timestamps_alone_do_not_put_a_moving_position_behind(step, suspecte
     )
 
 
-@pytest.mark.parametrize(("progress", "is_excused"), [("delayed", True), ("between-runs", True), ("overdue", False)])
-def test_only_a_habit_excuses_the_age_of_unread_records(progress, is_excused) -> None:
-    judge = _Judge(watched(look(row(0, 5, 9))).evidence["g"], LagLimits(), False)
-    verdict = judge._with_habit(LagVerdict("ok", "", progress=progress), _Position(0, row(0, 5, 9), 0, 0, 200, 300, 60))
-    assert (verdict.usual_s, verdict.excused_s > 0) == (300, is_excused)
-
-
 def test_a_standstill_that_began_shortly_before_the_end_of_an_outage_counts_from_that_end() -> None:
     now = look(row(0, 5, 9))
     model = watched(*[now] * 11)
     assert model.judge(now).verdict.word == "stalled"
+    model = watched(*[now] * 11)
     model.evidence["g"].gap_s = 1040
     assert model.judge(now).verdict.word is None

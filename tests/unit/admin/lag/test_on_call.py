@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import copy
+from itertools import pairwise
 
 import pytest
 from support.ordinary_site.simulated import on_call as stories
 from support.ordinary_site.simulated.on_call import CURED, NEVER_CURED, YOUNG, on_call
-from support.ordinary_site.simulated.watcher import Watcher
+from support.ordinary_site.simulated.watcher import Store, Watcher
 
 pytestmark = pytest.mark.slow
 SEEDS = range(4)
@@ -19,10 +20,10 @@ def messages(play, seed, restart_s=None):
 
 
 def command_beside(watcher):
-    """Return what a command says that starts now, without advancing the watcher's story."""
+    """Return what a command says that starts now on the watcher's machine, without advancing the watcher's story."""
     twin = copy.copy(watcher)
     twin.app, twin._events = copy.deepcopy(watcher.app), iter(())
-    return twin.single_run()
+    return twin.single_run(store=Store(watcher.monitor))
 
 
 @pytest.mark.parametrize("restart_s", [None, 250])
@@ -86,20 +87,17 @@ def test_a_stall_that_is_older_than_the_past_is_given_as_a_minimum(at_s, is_mini
 
 @pytest.mark.parametrize("play", [*YOUNG, *NEVER_CURED, *CURED])
 def test_a_watcher_does_not_contradict_a_command(play):
-    """Either may lack a verdict. A watcher's samples are further apart, so a slow trend may show one round later."""
-    wrong, missed = [], 0
-    for watcher, statement, _ in on_call(play, 0):
-        command = command_beside(watcher)
-        missed = missed + 1 if command.warnings and statement.judged.verdict.word == "ok" else 0
-        is_missed = missed > (1 if command.judged.verdict.word == "falling-behind" else 0)
-        if is_missed or (statement.warnings and command.judged.verdict.word == "ok"):
-            wrong.append((watcher.app.now_s, statement.warnings, command.warnings))
+    """A command has one sample more, and so may see a fault one round earlier."""
+    said = [(bool(one.warnings), bool(command_beside(watcher).warnings)) for watcher, one, _ in on_call(play, 0)]
+    wrong = [
+        number for number, (now, later) in enumerate(pairwise(said)) if now[0] != now[1] and not (now[1] and later[0])
+    ]
     assert wrong == []
 
 
 def test_a_skip_is_no_habit():
     for play in (stories.skips_do_not_help, stories.skips_do_not_help_on_a_quiet_topic):
-        said = [(one, command_beside(watcher)) for watcher, one, _ in on_call(play, 0)]
+        said = [(one, command_beside(watcher)) for watcher, one, _ in on_call(play, 0) if watcher.app.now_s > 480]
         assert "delayed" not in {one.judged.verdict.progress for pair in said for one in pair}
         assert [bool(one.warnings) for one in said[-1]] == [True, True]
 

@@ -39,9 +39,12 @@ def false_alarm_of_a_new_command(play, seed):
 
 
 def false_alarm_of_a_watcher(play, seed):
+    """The watcher begins after the first cycle, in which a habit looks like a fault and opens a problem."""
     watcher = Watcher(play, seed)
-    for statement in watcher.statements(1300):
-        if watcher.app.now_s > 800 and (alarm := alarm_in(statement)):
+    watcher.play(400)
+    watcher.sample_s += 400
+    for statement in watcher.statements(1700):
+        if watcher.app.now_s > 1200 and (alarm := alarm_in(statement)):
             return f"at {watcher.app.now_s} s: {alarm}"
     return None
 
@@ -58,9 +61,7 @@ def fault_missed_by_a_new_command(story, seed):
     if statement.offers_skip and not story.may_skip:
         return "a skip is offered"
     return (
-        None
-        if statement.warnings and verdict.word in (*story.words, "stalled")
-        else f"{verdict.word}: {verdict.reason}"
+        None if statement.faults and verdict.word in (*story.words, "stalled") else f"{verdict.word}: {verdict.reason}"
     )
 
 
@@ -293,7 +294,7 @@ def test_endless_rebalances_are_named_again_after_an_outage():
     assert ("ok" in words, set(words[10:])) == (False, {"behind"})
 
 
-@pytest.mark.parametrize(("share", "backlog", "word"), [(0.4, 0, "falling-behind"), (1.5, 3000, None)])
+@pytest.mark.parametrize(("share", "backlog", "word"), [(0.4, 0, "falling-behind"), (1.5, 3000, "stopped")])
 def test_a_job_whose_runs_leave_more_and_more_records_is_falling_behind(share, backlog, word):
     def takes_a_limited_batch(app):
         app.habits, app.interval_s, app.rate = LIBRDKAFKA, 5, 1

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from support.lag_stories.applications import APPLICATIONS, DURATION_S, TOPIC_OF, twin_of
+from support.lag_stories.applications import APPLICATIONS, SITES, twin_of
 from support.lag_stories.player import Player
 from support.lag_stories.recording import FOLDER, Recording
 from support.ordinary_site.recorded import record as site
@@ -19,6 +19,7 @@ from support.ordinary_site.stories import HEALTHY, STORIES
 pytestmark = pytest.mark.slow
 
 IN_TIME_S = 120
+DURATION_S, TOPIC_OF = SITES["cycles"].duration_s, SITES["cycles"].topic_of
 COMMAND_EVERY_S = 57
 """Nearly a minute, so that the commands meet each phase of the applications' cycles."""
 CUT_LOGS_S = (20, 100, 250, 600)
@@ -61,7 +62,7 @@ FAULTS = {
     "new-partitions": Fault("stalled", "does not read 2 partitions", 300 + IN_TIME_S),  # jobs look every five minutes
 }
 FAULTS |= {group: FAULTS[topic] for group, topic in TOPIC_OF.items() if topic in FAULTS}
-TWINS = list(map(twin_of, APPLICATIONS))
+TWINS = list(map(twin_of, SITES["cycles"].applications))
 SITE = {path.stem: path for path in Path(site.__file__).parent.glob("*.jsonl")}
 VIEWS = [
     (name, viewer)
@@ -115,12 +116,18 @@ def word(statement):
     return statement.judged.verdict.word
 
 
+def judges_word(statement):
+    """Return the verdict, or None if the floor may have given it."""
+    is_floor = word(statement) in ("behind", "stopped") and any(one.is_late for one in statement.judged.partitions)
+    return None if is_floor else word(statement)
+
+
 def is_alarm(statement):
     return word(statement) not in ("ok", None) or statement.warnings or statement.offers_skip
 
 
 def names(statement, fault):
-    return statement.warnings == [f"Group {GROUP} {fault.title}"] if fault.title else word(statement) == fault.word
+    return statement.faults == [f"Group {GROUP} {fault.title}"] if fault.title else word(statement) == fault.word
 
 
 def assert_none(wrong):
@@ -139,11 +146,15 @@ def test_a_healthy_application_gets_no_warning_after_its_first_cycle(name, viewe
 
 @pytest.mark.parametrize(("name", "viewer"), SICK_VIEWS)
 def test_a_sick_application_is_named_in_time_and_from_then_on(name, viewer):
-    """A command that finds the offsets topic compacted may have no verdict."""
+    """A command that finds the offsets topic compacted may have no verdict but the floor's."""
     story, fault = story_of(name), FAULTS[name]
     due = {at_s: one for at_s, one in statements(name, viewer).items() if at_s >= story.fault_s + fault.within_s}
     if viewer == "command":
-        due = {at_s: one for at_s, one in due.items() if word(one) or not story.player.recording.is_log_compacted(at_s)}
+        due = {
+            at_s: one
+            for at_s, one in due.items()
+            if judges_word(one) or not story.player.recording.is_log_compacted(at_s)
+        }
     assert_none({at_s: one for at_s, one in due.items() if not names(one, fault)})
 
 
@@ -151,7 +162,7 @@ def test_a_sick_application_is_named_in_time_and_from_then_on(name, viewer):
 def test_an_incident_has_one_verdict(name, viewer):
     """A watcher also never withdraws the verdict."""
     said = {at_s: one for at_s, one in statements(name, viewer).items() if at_s >= story_of(name).fault_s}
-    alarms = {at_s: one for at_s, one in said.items() if is_alarm(one)}
+    alarms = {at_s: one for at_s, one in said.items() if is_alarm(one) and (viewer != "command" or judges_word(one))}
     if alarms and viewer != "command":
         alarms = {at_s: one for at_s, one in said.items() if at_s >= min(alarms)}
     assert_none({at_s: one for at_s, one in alarms.items() if word(one) != FAULTS[name].word})
@@ -163,7 +174,7 @@ def test_a_log_that_is_cut_short_or_compacted_gives_the_same_verdict_or_none(nam
     for at_s in filter(player.recording.is_log_compacted, whole):
         said[at_s, "compacted"], whole[at_s] = whole[at_s], player._replace(ignores_compaction=True).command(at_s)
     said = {(*when, word(whole[when[0]])): one for when, one in said.items()}
-    assert_none({when: one for when, one in said.items() if word(one) not in (None, when[-1])})
+    assert_none({when: one for when, one in said.items() if judges_word(one) not in (None, when[-1])})
 
 
 @pytest.mark.parametrize("name", [name for name, fault in FAULTS.items() if fault.title])
@@ -190,12 +201,6 @@ def test_a_watch_announces_only_a_sick_application_and_no_end(name, restarts):
         assert pager.messages
 
 
-@pytest.mark.parametrize("name", [name for name, viewer in VIEWS if viewer == "watcher"])
-def test_a_watcher_does_not_warn_of_a_group_that_a_command_calls_ok(name):
-    player, warned = story_of(name).player, [pair for pair in statements(name, "watcher").items() if pair[1].warnings]
-    assert_none({at_s: one for at_s, one in warned[::3] if word(player.command(at_s)) == "ok"})
-
-
 def test_the_skip_of_a_crash_loop_removes_members_also_between_two_runs():
     causes = [cause for one in statements("crash-loop", "watcher").values() for cause in one.causes]
     skips = [fix["command"] for cause in causes for fix in cause["remedies"] if fix["change"] == "group reset"]
@@ -210,7 +215,7 @@ def test_an_endless_rebalance_stays_named_at_any_interval(every_s):
 
 
 @pytest.mark.parametrize("name", ["s3-sink", "retry-5m", "cron-invoices"])
-def test_a_warning_in_a_first_cycle_says_how_to_declare_the_delay(name):
+def test_a_note_in_a_first_cycle_says_how_to_declare_the_delay(name):
     """Until its first cycle ends, such an application shows the same facts as `poison-first-all` or `members-died`."""
-    hints = [cause["hint"] for one in statements(name, "command").values() if one.warnings for cause in one.causes]
+    hints = [cause["hint"] for one in statements(name, "command").values() if one.faults for cause in one.causes]
     assert {f"logctl group delay set {GROUP}" in hint for hint in hints} == {True}

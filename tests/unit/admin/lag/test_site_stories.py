@@ -33,7 +33,7 @@ def missed_fault(story, seed):
         is_late = app.now_s - watcher.fault_s - hidden_s > max(120, 3 * app.last_interval_s) + 2 * watcher.every_s
         if is_late or (statement.offers_skip and not story.may_skip):
             break
-        has_cause = not story.titles or any(title.endswith(story.titles) for title in statement.warnings)
+        has_cause = not story.titles or any(title.endswith(story.titles) for title in statement.faults)
         is_long_poll = story.play is steadily_slower and app.habits is JAVA and verdict.word == "stalled"  # like a hang
         if (verdict.word in story.words and has_cause) or is_long_poll:
             return None

@@ -437,12 +437,12 @@ def test_a_late_group_has_an_age_and_gets_more_consumers_only_if_they_would_read
     assert cause["hint"].startswith(advice)
 
 
-def test_the_text_says_until_when_a_watch_holds_back_the_message_about_a_new_group():
+def test_the_standstill_of_a_new_group_is_a_note_that_says_until_when():
     old = backlog("stalled", still_s=300)
-    held = "the group is new, so a watch holds back its first message until"
-    assert held not in "\n".join(health_lines(causes(backlogs=[old])))
-    [found] = causes(backlogs=[old._replace(young_for_s=400)])
-    assert f"  {held} {iso_time(NOW_MS + 360_000)[:19]}Z" in health_lines([found])
+    [warning], [note] = causes(backlogs=[old]), causes(backlogs=[old._replace(grace_s=360)])
+    assert (warning["severity"], warning["quiet_until_ms"]) == ("warning", None)
+    assert (note["severity"], note["quiet_until_ms"]) == ("info", NOW_MS + 360_000)
+    assert iso_time(NOW_MS + 360_000)[:19] in "".join(health_lines([note]))
 
 
 AT_NOW = Evidence(SOUND, [], NOW_MS)

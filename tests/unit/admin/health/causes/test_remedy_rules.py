@@ -1,14 +1,12 @@
-"""The remedies for lost records and for a volume that receives replicas, and the patience with a young group."""
+"""The remedies for lost records and for a volume that receives replicas."""
 
 from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.health.causes import groups
 from logctl.admin.health.causes.disk_remedies import is_receiving_replicas
 from logctl.admin.health.causes.emergency_limits import longer_retention
 from logctl.admin.health.causes.evidence import RetentionRules
-from logctl.admin.lag.verdict import LagVerdict
 
 
 @pytest.mark.parametrize(
@@ -34,20 +32,3 @@ def test_a_longer_retention_never_sets_a_limit_that_the_topic_lacks(rules, raise
     evidence = SimpleNamespace(emergency_limits={}, retention={"t": RetentionRules(**{"deletes": True} | rules)})
     remedies = str(longer_retention(evidence, "t"))
     assert [name for name in ("retention.ms", "retention.bytes") if name in remedies] == raised
-
-
-@pytest.mark.parametrize(
-    ("young_for_s", "verdict", "until_ms"),
-    [
-        (100, {}, 600_000),
-        (100, {"word": "stopped"}, 600_000),
-        (None, {}, None),
-        (100, {"still_s": 660}, None),
-        (100, {"progress": "restarting"}, None),
-        (100, {"word": "falling-behind"}, None),
-    ],
-)
-def test_only_a_young_groups_plain_standstill_may_be_a_first_pause(young_for_s, verdict, until_ms):
-    judged = None, LagVerdict("stalled", "", still_s=60)._replace(**verdict)
-    backlog = SimpleNamespace(young_for_s=young_for_s, partitions=[judged])
-    assert groups._quiet_until_ms(SimpleNamespace(now_ms=0), backlog) == until_ms

@@ -3,7 +3,6 @@
 import pytest
 from support.fakes.cluster_views import NOW_MS, SOUND, backlog, joined, with_entry
 
-from logctl.admin.health.causes import groups
 from logctl.admin.health.causes.backlog_wording import oldest_of, read_position, reset_remedy
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.standing_groups import stopped_cause, suspicion_note, unowned_cause
@@ -44,12 +43,6 @@ def test_a_partition_is_left_out_only_with_a_fault_and_without_an_owner_in_a_run
 
 def test_an_overdue_partition_with_a_verdict_is_no_mere_suspicion():
     assert suspicion_note(EVIDENCE, stopped(progress="overdue")) is None
-
-
-@pytest.mark.parametrize(("other", "is_quiet"), [(stopped(), True), (stopped(still_s=86_400), False)])
-def test_a_young_group_is_quiet_only_until_its_longest_standstill_exceeds_a_first_cycle(other, is_quiet):
-    found = joined(stopped(still_s=100), other)._replace(young_for_s=100)
-    assert bool(groups._quiet_until_ms(EVIDENCE, found)) == is_quiet
 
 
 def test_the_oldest_record_stands_for_a_backlog_and_then_the_largest_lag():

@@ -98,13 +98,6 @@ def test_the_two_alerts_that_an_earlier_release_opened_for_one_group_both_end():
     assert [(event.transition, event.announced_ms) for event in ends] == [("ended", 11), ("ended", 22)]
 
 
-def test_a_young_group_is_announced_when_overdue_or_about_to_lose_records():
-    young = STALLED | {"quiet_until_ms": NOW_MS + 600_000}
-    watch = Watch()
-    assert (watch(19, young), watch(1, young)) == ([], ["began"])
-    assert Watch()(2, young, LOSING) == ["began"]
-
-
 def test_each_record_to_skip_is_announced_once():
     watch, first, second = Watch(), stalled_at(12, has_skip=True), stalled_at(13, has_skip=True)
     assert watch(9, stalled_at(12)) + watch(9, first) == ["began", "identified"]

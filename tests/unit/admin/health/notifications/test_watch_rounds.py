@@ -71,27 +71,23 @@ def test_a_regular_expression_stops_only_a_watch_that_has_just_begun(monkeypatch
 
 
 @pytest.mark.parametrize(
-    ("verdict", "is_growing", "gone_s", "expected"),
+    ("verdict", "is_growing", "expected"),
     [
-        ({}, False, 0, True),
-        ({}, True, 0, False),
-        ({"word": "unsubscribed"}, False, 0, True),
-        ({"word": "stalled"}, False, 0, None),
-        ({"progress": "waiting"}, False, 0, None),
-        ({"progress": "delayed"}, True, 0, True),
-        ({"progress": "delayed", "excused_s": 100}, True, 0, False),
-        ({"progress": "delayed", "excused_s": 109}, False, 0, True),
-        ({"progress": "delayed", "excused_s": 111}, False, 0, None),
-        ({"progress": "between-runs", "excused_s": 100}, False, 299, False),
-        ({"progress": "between-runs", "excused_s": 100}, True, 300, True),
+        ({}, False, True),
+        ({}, True, False),
+        ({"word": "unsubscribed"}, False, True),
+        ({"word": "stalled"}, False, None),
+        ({"progress": "waiting"}, False, None),
+        ({"progress": "delayed"}, True, True),
+        ({"progress": "delayed", "waited_s": 100}, True, False),
+        ({"progress": "delayed", "waited_s": 100}, False, True),
     ],
 )
-def test_only_a_declared_delay_or_an_earlier_habit_ends_a_lag(verdict, is_growing, gone_s, expected):
-    partition = SimpleNamespace(oldest_ms=1), LagVerdict("ok", "")._replace(**verdict)
-    backlogs = [SimpleNamespace(group="ours", partitions=[partition])]
-    evidence = EVIDENCE._replace(backlogs=backlogs, growing_groups={"ours"} if is_growing else set())
-    problem = Problem(OURS, 1, gone_ms=NOW_MS - gone_s * 1000, usual_s=100)
-    assert endings.has_recovered(evidence, [], (), problem) is expected
+def test_a_growing_lag_ends_only_within_a_declared_delay(verdict, is_growing, expected):
+    evidence = EVIDENCE._replace(
+        backlogs=[backlog_of("ours", verdict)], growing_groups={"ours"} if is_growing else set()
+    )
+    assert endings.has_recovered(evidence, [], (), Problem(OURS, 1)) is expected
 
 
 @pytest.mark.parametrize(("is_restored", "lag", "expected"), [(True, 0, {"ours"}), (False, 0, set()), (True, 1, set())])
@@ -131,11 +127,6 @@ def test_a_problem_ends_with_its_group_and_only_a_lag_waits_for_the_consumer():
     given_up = cause("group-gave-up", "warning", "group ours", "", "")
     assert endings.has_recovered(evidence, [], {"ours"}, Problem(OURS, 1)) is True
     assert endings.has_recovered(evidence, [], (), Problem(given_up, 1)) is True
-
-
-def test_the_usual_wait_of_a_problem_is_the_longest_habit_of_its_own_group():
-    backlogs = [backlog_of("ours", {"usual_s": 10}, {"usual_s": 20}), backlog_of("theirs", {"usual_s": 30})]
-    assert endings.usual_wait_s(EVIDENCE._replace(backlogs=backlogs), OURS) == 20
 
 
 @pytest.mark.parametrize(("complete", "topics", "count"), [(True, {}, 1), (False, {"t": None}, 1), (False, {}, 0)])
