@@ -223,10 +223,10 @@ def health(
     list every problem, add -o wide or name the checks.
 
     Details:
-    Use --watch to estimate when a volume will be full, or to find stalls without reading __consumer_offsets. Stalled
-    groups and uneven brokers are reported, but change the exit code only with --fail-on. The checks `registry` and
-    `connect` run if the cluster has such a service, `sql` if it has SQL definitions, `mirror` if it is the target of a
-    mirror, and `tier` if it has tiered storage.
+    Use --watch to estimate when a volume will be full. Each run builds on the earlier runs on this machine, so a late
+    group stays a warning until it has caught up. Groups and uneven brokers change the exit code only with --fail-on.
+    The checks `registry` and `connect` run if the cluster has such a service, `sql` if it has SQL definitions, `mirror`
+    if it is the target of a mirror, and `tier` if it has tiered storage.
 
     Exits with 0 if the cluster is healthy, 1 if it is degraded or critical, and 4 if you lack the ACLs for a check that
     you named (with --fail-on, for any check) or the consumer groups could not be read. With --wait, exits with 6 if the
