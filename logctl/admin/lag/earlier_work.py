@@ -1,45 +1,18 @@
-"""What the commit log shows of a group's work before a fault that no longer grows."""
+"""Whether the commit log shows a service that has ended, although its topics have since gone quiet."""
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import defaultdict
-from collections.abc import Collection, Sequence
 from itertools import pairwise
-from operator import attrgetter
-from statistics import median_low
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.lag_figures import GroupLag
-from logctl.admin.timeline.group_log import LoggedCommit
 
 if TYPE_CHECKING:
     from logctl.admin.lag.past import GroupPast
 
 _STAYED_MS: Final = 60_000
 """A job leaves when it has read its backlog. A service stays for longer than this time."""
-
-
-def first_delays_s(
-    past: GroupPast, moves: Sequence[Sequence[LoggedCommit]], lag: GroupLag, resets_ms: Collection[int]
-) -> dict[str, float]:
-    """Return for each topic how late the group read at most, where its known past begins. The record at an earlier
-    end arrived after that end's time, so a pause or a burst of writes can only raise the figure.
-    `moves`: the first commit of each position, in the order of the group's partitions."""
-    delays_s = defaultdict[str, list[float]](list)
-    for entry, own in zip(lag.partitions, moves, strict=True):
-        if len(own) < 2:
-            continue
-        bounds_ms = []
-        for at_ms, end in zip(past.times_ms, past.ends.get(entry[:2], ()), strict=False):
-            index = bisect_right(own, end, key=attrgetter("offset"))
-            reads = own[max(1, index) : max(1, index) + 1]  # a group's first commit may skip records
-            bounds_ms += [read.at_ms - at_ms for read in reads if at_ms < read.at_ms and read.at_ms not in resets_ms]
-            if index or at_ms >= own[0].at_ms:
-                break
-        if bounds_ms:
-            delays_s[entry.topic].append(min(bounds_ms) / 1000)
-    return {topic: median_low(own) for topic, own in delays_s.items()}
 
 
 def has_quit(past: GroupPast, lag: GroupLag) -> bool:

@@ -13,7 +13,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, CommitPattern
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
-from logctl.admin.lag.trend import SlowWord
 from logctl.admin.timeline.timeline import OffsetSample, Timeline
 from logctl.client.positions import TopicPartition
 
@@ -35,7 +34,7 @@ class Standstill(NamedTuple):
     step: int | None = None
     """The offsets by which the position last moved; None if no move is known."""
     lacks_rhythm: bool = False
-    """The earlier commits are too few for a rhythm, were compacted, or lie behind too many commits of other groups."""
+    """The earlier commits were compacted, or lie behind too many commits of other groups."""
 
 
 class Wait(NamedTuple):
@@ -101,8 +100,6 @@ class GroupFacts:
     """When a group without members was last active, if that time is known without the group's past."""
     quit_s: float = -math.inf
     """When the last member left, if the log shows a service that has ended while records still arrived."""
-    first_delays_s: dict[str, float] = field(default_factory=dict)
-    """How late the group read each topic at most, at the beginning of the past that was last read."""
     replaced_s: float = -math.inf
     """When a long standstill last ended with another owner, as after a reset."""
     resets: dict[TopicPartition, OffsetReset] = field(default_factory=dict)
@@ -129,7 +126,7 @@ class GroupFacts:
     """The times of some recent moves of each position, with the timestamp of the next record."""
     losses: dict[TopicPartition, tuple[float, int]] = field(default_factory=dict)
     """When a member jumped over deleted records, and their number."""
-    slow: dict[TopicPartition, SlowWord] = field(default_factory=dict)
+    slow: set[TopicPartition] = field(default_factory=set)
     """The partitions whose consumer was too slow in the previous verdict."""
     gap_s: float = -math.inf
     """The end of the last time in which offsets could not be read or committed."""

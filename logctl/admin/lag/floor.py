@@ -87,7 +87,8 @@ def _has_caught_up(entry: PartitionLag, verdict: LagVerdict, cycle_s: float, sta
         return True
     if verdict.word == "ok" and verdict.progress not in ("catching-up", "waiting"):
         return verdict.waited_s <= cycle_s + SLACK_S
-    return verdict.word in ("ok", None) and state.now_ms - (entry.oldest_ms or 0) <= (cycle_s + SLACK_S) * 1000
+    is_young = entry.oldest_ms is not None and state.now_ms - entry.oldest_ms <= (cycle_s + SLACK_S) * 1000
+    return is_young and verdict.word in ("ok", None)
 
 
 def _as_late(verdict: LagVerdict, state: GroupState, allowed_s: float | None) -> LagVerdict:

@@ -9,7 +9,6 @@ from statistics import median_low
 from typing import Final
 
 from logctl.admin.groups.commit_pattern import MAX_PATIENCE_S, patience_for
-from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.pace import Commit
 from logctl.admin.lag.trend import SLACK_S, TREND_S
@@ -19,8 +18,6 @@ from logctl.client.positions import TopicPartition
 
 MAX_USUAL_DELAY_S: Final = 360.0
 """A longer delay is a backlog, unless an operator declares the delay."""
-_LOG_VALID_S: Final = 25.0
-"""The beginning of the past moves on, so after this time a watcher must read that beginning again."""
 _WAITS_KEPT_S: Final = 3600.0
 _SHORT_RUN_S: Final = 60.0
 _UNEVEN: Final = 3
@@ -105,14 +102,6 @@ def usual_delay_s(commits: Sequence[Commit]) -> tuple[float, float]:
     if not SLACK_S <= least_s <= MAX_USUAL_DELAY_S:
         return 0.0, 0.0
     return least_s, least_s + min(least_s / 2 + 2 * SLACK_S, span_s / 8)
-
-
-def has_read_sooner(evidence: LagEvidence, entry: PartitionLag, wait_s: float) -> bool:
-    """Return whether the log shows that the group read a topic much sooner than it now reads this partition. The
-    margin is no less than that of a usual delay. `wait_s`: the group's usual time between two commits."""
-    now_s, first_s = evidence.samples[-1].at_s, evidence.first_delays_s.get(entry.topic, math.inf)
-    is_valid = now_s - evidence.logged_s < _LOG_VALID_S
-    return is_valid and now_s - evidence.oldest_s(entry) > 1.5 * (first_s + wait_s + SLACK_S)
 
 
 def leftover(samples: Sequence[OffsetSample], indexes: Sequence[int]) -> int:

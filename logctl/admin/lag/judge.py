@@ -58,7 +58,6 @@ _CRASHED_MEMBER_S: Final = 100.0
 """A member that crashes at once is listed for its predecessor's session and its own, of 45 s each."""
 _SURVIVOR_S: Final = 150.0
 """Longer than a crashing member is listed, even with a short run and a late sample."""
-_RECOVERED_SHARE: Final = 0.7
 _CONSOLE_GROUP: Final = "console-consumer-"
 """Without --group, Apache Kafka's console consumer has this prefix and never commits."""
 
@@ -261,24 +260,14 @@ class _Judge:
         return self._patience_s
 
     def _slow_word(self, columns: Sequence[int], positions: Sequence[_Position]) -> SlowWord | None:
-        """Return the verdict on a consumer's trend. After a gap, the earlier verdict stays while the lag is high."""
-        evidence, trend_s = self._evidence, self._limits.trend_s
+        """Return the verdict on a consumer's trend."""
+        evidence = self._evidence
         leaves_out = any(position.overtaken > 1 and position.still_s > self._allowance_s for position in positions)
         if leaves_out or all(position.age_s < SLACK_S / 2 for position in positions):
             return None
-        earlier = next(filter(None, (evidence.slow.get(position.entry[:2]) for position in positions)), None)
-        is_job = sum(not members for _, members in evidence.memberships) > _REPEATS  # its trend spans its runs
+        was_slow = any(position.entry[:2] in evidence.slow for position in positions)
         from_s = max(self._now_s - HISTORY_S, evidence.gap_s, evidence.rejoined_s, self._started_s)
-        if is_job:
-            from_s, trend_s = max(self._now_s - PAST_S, evidence.gap_s), PAST_S / 2
-        points = lag_points(self._samples, columns, from_s)
-        if earlier and self._now_s - evidence.gap_s < 2 * trend_s:
-            return earlier if points[-1].lag >= _RECOVERED_SHARE * points[0].lag else None
-        if not slow_word(points, trend_s, bool(earlier)):
-            return None
-        uncommitted = sum(self._topics[position.entry.topic].leftover for position in positions)
-        points = [point._replace(end=point.end - uncommitted) for point in points]
-        return slow_word(points, trend_s, bool(earlier))
+        return slow_word(lag_points(self._samples, columns, from_s), self._limits.trend_s, was_slow)
 
     @cached_property
     def _started_s(self) -> float:
@@ -349,7 +338,7 @@ class _Judge:
         if self._group.hides_members:
             return LagVerdict(None, "the broker does not describe the group's members")
         if not self._has_consumer(position):
-            return self._without_consumer(position, slow)
+            return self._without_consumer(position)
         if entry.may_be_markers and position.still_s > min(self._allowance_s, self._patience_s / 2):
             return LagVerdict(None, "no unread record was fetched, and the lag may consist of transaction markers")
         if position.still_s >= position.patience_s and not self._is_delayed_as_usual(position):
@@ -368,7 +357,7 @@ class _Judge:
         has_hung = entry.committed is None and position.still_s - absent_s >= 0.8 * MAX_POLL_S
         return has_hung or (position.restarts > 0 and absent_s <= _RESTART_S)
 
-    def _without_consumer(self, position: _Position, slow: SlowWord | None) -> LagVerdict:
+    def _without_consumer(self, position: _Position) -> LagVerdict:
         entry, evidence = position.entry, self._evidence
         still_s = position.suspected_s if evidence.has_past else position.still_s
         is_confirmed, unread = still_s >= position.patience_s, self._unread(position)
@@ -378,8 +367,6 @@ class _Judge:
             )
         if is_confirmed or self._group.members:
             return _stopped(unread, still_s, True)._replace(progress="lag-growing" if self._is_written else None)
-        if slow:
-            return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(unread, "record")), never=True)
         if (
             len(evidence.memberships) > 1
             and self._is_written
@@ -459,8 +446,7 @@ class _Judge:
         if pace is None:
             return self._undecided(position, "{} unread; a lag trend needs more than one sample")
         delay_s = self._topics[entry.topic].delays_s[0]
-        has_slowed = slow and habits.has_read_sooner(evidence, entry, max(self._interval_s, position.rhythm_s))
-        if not has_slowed and (slow or abs(pace.gain) <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
+        if (slow or abs(pace.gain) <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
             if self._slips(position, delay_s):
                 return self._undecided(position, "{} unread; the lag grows beyond the usual delay", "lag-growing")
             return LagVerdict("ok", f"the consumer usually reads {_text(delay_s)} late", progress="delayed")

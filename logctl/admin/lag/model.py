@@ -152,8 +152,7 @@ class LagModel:
             evidence = self.evidence[lag.group.name]
             lag, verdicts = evidence.lag, judge_partitions(evidence, self.limits, is_watcher)
             words = zip(evidence.timeline.places, verdicts, strict=True)
-            slow = {place: verdict.word for place, verdict in words if verdict.word in ("behind", "falling-behind")}
-            evidence.slow = evidence.slow | slow if evidence.gap_s == evidence.samples[-1].at_s else slow
+            evidence.slow = {place for place, verdict in words if verdict.is_slow}
         verdicts, left_s = self._floored(lag, verdicts, is_batch_job)
         if lag.group.kind == SHARE:
             return _judged_share(lag, verdicts)

@@ -16,7 +16,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, pattern_of
-from logctl.admin.lag.earlier_work import first_delays_s, has_quit
+from logctl.admin.lag.earlier_work import has_quit
 from logctl.admin.lag.evidence import NO_REBALANCES, LagEvidence, Membership, Rewind, Standstill, Wait, is_cleared
 from logctl.admin.lag.resets import add_resets, reset_times_ms, without_resets
 from logctl.admin.lag.trend import SLACK_S, latest_until
@@ -70,7 +70,6 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
     for index, own in enumerate(moves):
         ends = past.ends.get(timeline.places[index], ())
         _replace_waits(evidence, timeline, index, own, known_s, resets_ms, has_arrivals=len(set(ends)) > 1)
-    evidence.first_delays_s = first_delays_s(past, moves, evidence.lag, resets_ms)
     evidence.quit_s = evidence.time_s(past.log.changes[-1].at_ms) if has_quit(past, evidence.lag) else -math.inf
     if not evidence.has_past:
         _add_earlier_time(evidence, past, timeline, moves, known_s)
@@ -230,9 +229,7 @@ def _date_standstill(
     later = [until_s for _, until_s in grown if until_s > since_s]
     is_proved = max(later, default=0) - min(later, default=0) >= PATIENCE_S / 2
     step = next((two.offset - one.offset for one, two in pairwise(moves[-2:])), None)
-    is_undisturbed = evidence.rejoined_s < since_s + PATIENCE_S  # a sink would have committed at a change of members
-    is_first_cycle = len(past.log.commits.get(place, ())) == 1 and place in evidence.long_waits and is_undisturbed
-    lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
+    lacks_rhythm = past.is_cut_off and since_s - known_s < _RECENT_S
     evidence.standstills[place] = Standstill(since_s if is_proved else evidence.watched_s, since_s, step, lacks_rhythm)
 
 

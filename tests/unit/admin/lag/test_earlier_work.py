@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.lag import habits, late_groups
-from logctl.admin.lag.earlier_work import first_delays_s, has_quit
+from logctl.admin.lag.earlier_work import has_quit
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 
 PLACE = ("t", 0)
@@ -85,13 +85,6 @@ def test_a_single_run_is_a_schedule_only_after_a_pause_and_another_short_run(cut
     assert habits._runs_at_intervals(evidence, PLACE) is expected
 
 
-@pytest.mark.parametrize(("read_before_s", "expected"), [(24, True), (25, False)])
-def test_only_a_fresh_log_shows_that_a_group_read_sooner(read_before_s, expected):
-    evidence = SimpleNamespace(samples=[SimpleNamespace(at_s=900)], first_delays_s={"t": 1}, oldest_s=lambda _: 0)
-    evidence.logged_s = 900 - read_before_s
-    assert habits.has_read_sooner(evidence, SimpleNamespace(topic="t"), 5) is expected
-
-
 def with_ends(past_ends, commits, changes_s, times_s=(0, 60, 310)):
     """Return the past of a group whose members come and go at `changes_s`. `commits`: by place, offsets by time."""
     changes = [MemberChange(at_s * 1000, frozenset("" if index % 2 else "a")) for index, at_s in enumerate(changes_s)]
@@ -164,19 +157,3 @@ def test_a_service_began_with_its_topics_or_stayed_after_its_only_start(changes,
     entry = Unread(PLACE)
     entry.oldest_ms = 400_000
     assert has_quit(past, SimpleNamespace(group=SimpleNamespace(members=()), partitions=[entry])) is expected
-
-
-@pytest.mark.parametrize(
-    ("ends", "resets_ms", "expected"),
-    [
-        ({0: 60, 50_000: 70}, (), {"t": 100}),
-        ({0: 10, 50_000: 70}, (), {"t": 50}),
-        ({20_000: 10, 50_000: 70}, (), {"t": 80}),
-        ({0: 60}, (100_000,), {}),
-        ({100_000: 60}, (), {}),
-    ],
-)
-def test_the_first_delay_comes_from_the_oldest_end_that_a_real_commit_passed(ends, resets_ms, expected):
-    past = SimpleNamespace(times_ms=list(ends), ends={PLACE: list(ends.values())})
-    moves = [[LoggedCommit(20_000, 50), LoggedCommit(100_000, 100)]]
-    assert first_delays_s(past, moves, SimpleNamespace(partitions=[Unread(PLACE)]), resets_ms) == expected

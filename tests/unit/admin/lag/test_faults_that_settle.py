@@ -33,13 +33,9 @@ def stays_level(app, capacity=0.4, slow_s=200):
     app.capacity = app.rate
 
 
-@pytest.mark.parametrize("after_s", [600, 1000, 1100, 1190])
+@pytest.mark.parametrize("after_s", [600, 1000])
 def test_a_delay_is_not_usual_while_the_log_shows_that_the_group_kept_up(after_s):
     assert command_at(1500 + after_s, stays_level).warnings == ["Group app stays behind"]
-
-
-def test_a_delay_is_not_usual_while_the_log_shows_that_it_grew():
-    assert command_at(1500 + 1340, stays_level, capacity=2, slow_s=540).warnings == ["Group app stays behind"]
 
 
 def test_a_delay_that_fills_the_whole_past_is_usual_and_ends_no_problem():

@@ -252,9 +252,9 @@ def test_the_longer_step_between_two_scrapers_is_no_outage():
     assert model.judge(lag).verdict.word == "stalled"
 
 
-def test_a_slow_consumer_keeps_its_verdict_across_an_outage():
+def test_a_slow_consumer_stays_behind_across_an_outage():
     words = words_by_time(lambda at_s: row(0, 2 * at_s, 5 * at_s), lambda at_s: not 150 < at_s < 250)
-    assert {word for at_s, word in words.items() if at_s >= 120} == {"falling-behind"}
+    assert {word for at_s, word in words.items() if at_s >= 120} == {"falling-behind", "behind"}
 
 
 def test_a_commit_that_fails_once_and_then_comes_late_is_no_stall():

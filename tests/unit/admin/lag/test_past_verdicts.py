@@ -294,8 +294,8 @@ def test_endless_rebalances_are_named_again_after_an_outage():
     assert ("ok" in words, set(words[10:])) == (False, {"behind"})
 
 
-@pytest.mark.parametrize(("share", "backlog", "word"), [(0.4, 0, "falling-behind"), (1.5, 3000, "stopped")])
-def test_a_job_whose_runs_leave_more_and_more_records_is_falling_behind(share, backlog, word):
+@pytest.mark.parametrize(("share", "backlog"), [(0.4, 0), (1.5, 3000)])
+def test_a_job_whose_runs_leave_records_waiting_is_a_warning(share, backlog):
     def takes_a_limited_batch(app):
         app.habits, app.interval_s, app.rate = LIBRDKAFKA, 5, 1
         app.arrivals, app.committed, app.capacity = [[]], {0: 0}, share * 170 / 17
@@ -310,7 +310,7 @@ def test_a_job_whose_runs_leave_more_and_more_records_is_falling_behind(share, b
     watcher = Watcher(takes_a_limited_batch, 0)
     watcher.play(8 * 170 + 30)
     for _ in range(4):
-        assert watcher.single_run().judged.verdict.word == word
+        assert watcher.single_run().warnings
         watcher.play(35)
 
 
