@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 _PAUSE: Final = 1.5
 """A long step that is so much longer than the two steps before means that the watcher could not reach the cluster."""
-RESUME_S: Final = 150.0
+_RESUME_S: Final = 150.0
 """Up to this pause, a model continues the samples of an earlier model."""
 _IDLE: Final = (ALL_READ.word, ALL_READ.reason, 0.0, 0.0)
 """The verdict and rates of an idle group, which most groups of a shared cluster are at any time."""
@@ -91,18 +91,19 @@ class LagModel:
         *usual_s, step_s = [later - earlier for earlier, later in pairwise(self._times_s)] or [0.0]
         was_paused = step_s > max(SHORT_GAP_S, _PAUSE * max(usual_s, default=math.inf))
         absent, self.evidence = self.evidence, {}
-        self._has_listed = self._has_listed or any(at_s - one.samples[-1].at_s <= RESUME_S for one in absent.values())
+        self._has_listed = self._has_listed or any(at_s - one.samples[-1].at_s <= _RESUME_S for one in absent.values())
         for lag in lags:
             if lag.group.kind != SHARE:
                 name = lag.group.name
                 evidence = self.evidence[name] = self._continued(absent.pop(name, None), at_s, lag)
                 add_sample(evidence, at_s, now_ms, lag, follows_gap=was_paused or name in self.unread)
         self._has_listed = self._has_listed or bool(lags)
-        self.unread = {name for name, evidence in absent.items() if at_s - evidence.samples[-1].at_s < HISTORY_S}
+        kept_s = HISTORY_S if lags else math.inf  # without a sample, no group is known to be deleted
+        self.unread = {name for name, evidence in absent.items() if at_s - evidence.samples[-1].at_s < kept_s}
         self.evidence |= {name: absent[name] for name in self.unread}
         self._latest = {name: self._latest[name] for name in self._latest.keys() & self.evidence}
         known = self.unread | {lag.group.name for lag in lags}
-        self._problems = {name: self._problems[name] for name in self._problems.keys() & known}
+        self._problems = {name: self._problems[name] for name in self._problems if name in known or not lags}
 
     def _continued(self, earlier: LagEvidence | None, at_s: float, lag: GroupLag) -> LagEvidence:
         """Return the evidence to which a sample is added. Long after an earlier model, the group's past says more
@@ -111,7 +112,7 @@ class LagModel:
             is_new = self._has_listed or all(entry.committed is None for entry in lag.partitions)
             return LagEvidence(lag, at_s, born_s=at_s if is_new else -math.inf)
         pause_s = at_s - earlier.samples[-1].at_s
-        if self._looks > 1 or pause_s <= RESUME_S:
+        if self._looks > 1 or pause_s <= _RESUME_S:
             return earlier
         evidence, name = restarted(earlier, at_s, lag), lag.group.name
         if pause_s > PAST_S and name in self._problems:

@@ -6,6 +6,7 @@ import json
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from unittest.mock import Mock
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -14,16 +15,28 @@ from integration.cli.test_topic_consequences import DAY_MS, commit, write_old_re
 from support.fixtures.cli import run
 from support.waiting import wait_until
 
-from logctl.admin.health.causes import round_store, shared_samples
+from logctl.admin.health.causes import round_store
 from logctl.client.deadline import now_ms
+from logctl.common.errors import DeadlineExceeded
 from logctl.common.system.folders import state_home
+
+
+def aged(data, age_ms):
+    rounds = round_store.decoded(data)
+    rounds.at_ms -= age_ms
+    return round_store.encoded(rounds)
+
+
+def rewrite_store(change):
+    [path] = (state_home() / "health").iterdir()
+    path.write_bytes(change(path.read_bytes()))
 
 
 @pytest.fixture
 def later(monkeypatch):
-    """Return a function that advances the clock of the samples by some seconds."""
+    """Return a function that lets some seconds pass since the last run."""
     monkeypatch.setattr("logctl.admin.lag.monitor._WRITES_S", 0)  # no run waits for a second sample
-    return lambda span_s: monkeypatch.setattr(shared_samples, "_WALL_OFFSET_S", shared_samples._WALL_OFFSET_S + span_s)
+    return lambda span_s: rewrite_store(lambda data: aged(data, span_s * 1000))
 
 
 def health(result):
@@ -57,6 +70,13 @@ def test_a_dead_consumer_is_a_warning_until_its_records_are_read(logctl, bootstr
             assert len(warnings(logctl, dead)) == count
 
 
+def test_a_run_that_cannot_read_the_groups_forgets_nothing(logctl, dead, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr("logctl.admin.lag.monitor.lag_of_groups", Mock(side_effect=DeadlineExceeded("too slow")))
+        assert logctl("cluster", "health").code == 4
+    assert warnings(logctl, dead)
+
+
 def test_a_topic_that_was_created_again_inherits_no_wait(logctl, bootstrap, dead):
     assert warnings(logctl, dead)
     assert logctl("topic", "delete", dead, "--confirm", dead, "-y").code == 0
@@ -64,12 +84,6 @@ def test_a_topic_that_was_created_again_inherits_no_wait(logctl, bootstrap, dead
     write_old_records(bootstrap, dead, "abcde", 2 * DAY_MS)
     commit(logctl, dead, dead, 1)
     assert warnings(logctl, dead) == []
-
-
-def aged(data, age_ms):
-    rounds = round_store.decoded(data)
-    rounds.at_ms = now_ms() - age_ms
-    return round_store.encoded(rounds)
 
 
 @pytest.mark.parametrize(
@@ -84,8 +98,7 @@ def aged(data, age_ms):
     ids=["empty", "cut", "flipped", "old", "future"],
 )
 def test_an_unusable_store_gives_a_first_run_and_is_replaced(logctl, dead, spoil):
-    [path] = (state_home() / "health").iterdir()
-    path.write_bytes(spoil(path.read_bytes()))
+    rewrite_store(spoil)
     first, second = (logctl("cluster", "health", "-o", "json") for _ in range(2))
     assert [health(result)["observed_since_ms"] is None for result in (first, second)] == [True, False]
     assert ["timestamps" in result.err for result in (first, second)] == [True, False]

@@ -140,18 +140,19 @@ class CauseMonitor:
         self._causes = self._dated(causes_of(self.evidence._replace(previous_causes=self._causes)), now_ms)
         if self.store and not self._reuse.is_fresh("store", view.taken_s):
             with self._reuse.reading("store", view.taken_s, _REUSE):
-                self.store.save(self._kept(cluster, now_ms))
+                self.store.save(self._kept(cluster, self.observed_ms or now_ms))
         return self._causes
 
     def _resume(self, store: RoundStore, cluster: Cluster) -> None:
         self.store = store
-        if kept := store.load(int(self._clock() * 1000), cluster.topic_ids):
-            self._sampler.monitor.resume(kept.lag)
+        now_ms = int(self._clock() * 1000)
+        if kept := store.load(now_ms, cluster.topic_ids):
+            self._sampler.resume(kept.lag, kept.at_s + max(0, now_ms - kept.at_ms) / 1000)
             self._silence.progress, self.observed_ms = kept.topics, kept.since_ms
 
-    def _kept(self, cluster: Cluster, now_ms: int) -> KeptRounds:
-        memory = self._sampler.monitor.memory()
-        return KeptRounds(now_ms, self.observed_ms or now_ms, cluster.topic_ids, memory, self._silence.progress)
+    def _kept(self, cluster: Cluster, since_ms: int) -> KeptRounds:
+        now_ms, memory = int(self._clock() * 1000), self._sampler.monitor.memory()
+        return KeptRounds(now_ms, self._sampler.now_s, since_ms, cluster.topic_ids, memory, self._silence.progress)
 
     def _read_silences(self, session: Session, view: ClusterView) -> None:
         """Read the ends of all topics. Without a limit, a failure only means that there is no note."""

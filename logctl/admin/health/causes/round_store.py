@@ -26,15 +26,18 @@ from logctl.common.system.private_folders import make_private_folder
 
 _KEPT_MS: Final = 7 * 86_400_000
 """Brokers keep the offsets of an idle group for this long."""
+_AHEAD_MS: Final = 60_000
+"""Another run may have written the file after this run has read the clock."""
 _SUFFIX: Final = ".rounds1"
 """Ends with the version of the format."""
 
 
 @dataclass(slots=True)
 class KeptRounds:
-    """The state after the round at `at_ms`. `since_ms`: the time of the first round."""
+    """The state at `at_ms`, which is `at_s` on the clock of the samples. `since_ms`: the time of the first round."""
 
     at_ms: int
+    at_s: float
     since_ms: int
     topic_ids: dict[str, bytes] = field(default_factory=dict)
     lag: LagMemory = field(default_factory=LagMemory)
@@ -68,7 +71,7 @@ class RoundStore:
             rounds = decoded((_folder() / self._name).read_bytes())
         except OSError, LogctlError, ValueError, zlib.error:
             return None
-        if not 0 <= now_ms - rounds.at_ms <= _KEPT_MS:
+        if not -_AHEAD_MS <= now_ms - rounds.at_ms <= _KEPT_MS:
             return None
         if replaced := {name for name, known in rounds.topic_ids.items() if topic_ids.get(name, known) != known}:
             rounds.lag.forget_topics(replaced)

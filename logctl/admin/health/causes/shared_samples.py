@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.lag.memory import LagMemory
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.nodes.reuse import Reuse
@@ -22,13 +23,6 @@ _PATIENCE_S: Final = 2.0
 _REUSE: Final = 25
 """Health reuses a sample for this multiple of the CPU time that the sample took."""
 
-_WALL_OFFSET_S: Final = time.time() - time.monotonic()
-
-
-def steady_wall_s() -> float:
-    """Return a time that never jumps within a process, and that other processes can compare with theirs."""
-    return time.monotonic() + _WALL_OFFSET_S
-
 
 class JudgedSample(NamedTuple):
     """`failures`: what could not be measured."""
@@ -41,14 +35,25 @@ class SharedSampler:
     """The reader that comes first takes the sample, and the other reader waits for that sample."""
 
     def __init__(
-        self, clock: Callable[[], float] = steady_wall_s, cpu_clock: Callable[[], float] = time.thread_time
+        self, clock: Callable[[], float] = time.monotonic, cpu_clock: Callable[[], float] = time.thread_time
     ) -> None:
-        self.monitor = LagMonitor(GroupSelection(), clock=clock)
+        self._shift_s = 0.0
+        self.monitor = LagMonitor(GroupSelection(), clock=lambda: self.now_s)
         self._clock, self._reuse = clock, Reuse(cpu_clock)
         self._lock = threading.Lock()
         self._latest: JudgedSample | None = None
         self._ended_s = 0.0
         self._is_new_to_health = self._is_new_to_listing = False
+
+    @property
+    def now_s(self) -> float:
+        """Return the time on the samples' clock."""
+        return self._clock() + self._shift_s
+
+    def resume(self, memory: LagMemory, now_s: float) -> None:
+        """Continue from an earlier sampler, whose clock would now show `now_s`. Call this before the first sample."""
+        self._shift_s = now_s - self._clock()
+        self.monitor.resume(memory)
 
     @property
     def is_due_for_health(self) -> bool:

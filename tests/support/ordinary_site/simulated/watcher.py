@@ -136,7 +136,7 @@ class Store:
     def resumed(self, clock):
         earlier, self._monitor = self._monitor, LagMonitor(GroupSelection(), clock=clock)
         if earlier:
-            self._monitor.resume(decoded(encoded(KeptRounds(0, 0, lag=earlier.memory()))).lag)
+            self._monitor.resume(decoded(encoded(KeptRounds(0, 0, 0, lag=earlier.memory()))).lag)
         return self._monitor
 
 
