@@ -36,6 +36,7 @@ class CommandResult:
 
     @property
     def json(self) -> Any:
+        assert self.data, self.err
         return json.loads(self.data)
 
 

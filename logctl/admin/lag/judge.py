@@ -493,10 +493,10 @@ class _Judge:
         """Return the verdict with the figures of `floor.py`. Records that the consumer always leaves do not wait."""
         evidence, (column, entry), topic = self._evidence, position[:2], self._topics[position.entry.topic]
         wait_s, is_stamped, prompt_s = verdict.still_s, False, 1.5 * self._interval_s + SLACK_S
-        seen_s = evidence.seen_unread[entry[:2]].at_s
-        is_prompt = entry.oldest_ms is not None and self._now_s - min(seen_s, evidence.oldest_s(entry)) <= prompt_s
-        if is_prompt and verdict.word == "ok":
-            return verdict
+        if entry.lag and entry.oldest_ms is not None and verdict.word == "ok":  # the usual case needs no estimate
+            since_s = min(evidence.seen_unread[entry[:2]].at_s, evidence.oldest_s(entry))
+            if self._now_s - since_s <= prompt_s:
+                return verdict
         wait_of = partial(waited_s, evidence, column, interval_s=self._interval_s, stood_s=verdict.still_s)
         if entry.lag:
             wait_s, is_stamped = wait_of(entry.aged_offset)
