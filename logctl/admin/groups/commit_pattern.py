@@ -28,7 +28,8 @@ class CommitPattern(NamedTuple):
     """The time of the group's last commit or change of members; 0 if the log has no such record."""
     interval_s: float | None
     is_self_assigned: bool
-    """The group has kept committing since its members last changed."""
+    """The group has kept committing since its members last changed. In a group that has had members, rare commits
+    without a member are resets."""
 
 
 def pattern_of(log: GroupLog) -> CommitPattern:
@@ -44,7 +45,8 @@ def pattern_of(log: GroupLog) -> CommitPattern:
             intervals_ms.append(max(0, median_low(later.at_ms - earlier.at_ms for earlier, later in pairwise(recent))))
             latest = recent[-_COMMITS_NEEDED:]
             is_forward = all(earlier.offset <= later.offset for earlier, later in pairwise(latest))
-            is_self_assigned |= is_forward and latest[0].at_ms > changed_ms
+            is_frequent = not log.changes or latest[-1].at_ms - latest[0].at_ms <= 2 * PATIENCE_S * 1000
+            is_self_assigned |= is_forward and is_frequent and latest[0].at_ms > changed_ms
     return CommitPattern(active_ms, min(intervals_ms) / 1000 if intervals_ms else None, is_self_assigned)
 
 

@@ -112,6 +112,7 @@ class GroupFacts:
     """Since when the group is known from evidence that has been dropped."""
     has_cycled: bool = False
     """A position has moved promptly after the group's first run."""
+    had_members: bool = False
     has_grown: bool = False
     """The group's topics have got records between two samples."""
     seen_unread: dict[TopicPartition, SeenEnd] = field(default_factory=dict)
@@ -174,10 +175,11 @@ class LagEvidence(GroupFacts):
     @property
     def is_self_assigned(self) -> bool:
         """Return whether a consumer that is no member has been committing. A single move may be a reset, and a log that
-        was read before the last member left shows that member's commits."""
+        was read before the last member left shows that member's commits. In a group that has had members, the log
+        decides whether the moves before its last read were resets."""
         changed_s, members = self.memberships[-1]
         is_logged = self.pattern.is_self_assigned and not members and self.logged_s >= changed_s
-        return is_logged or self.moves_s[0] > changed_s
+        return is_logged or self.moves_s[0] > (max(changed_s, self.logged_s) if self.had_members else changed_s)
 
     def time_s(self, at_ms: float) -> float:
         """Return a timestamp as a time of the samples' clock."""

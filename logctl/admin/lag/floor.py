@@ -88,7 +88,7 @@ def _has_caught_up(entry: PartitionLag, verdict: LagVerdict, cycle_s: float, sta
     if verdict.word == "ok" and verdict.progress not in ("catching-up", "waiting"):
         return verdict.waited_s <= cycle_s + SLACK_S
     is_young = entry.oldest_ms is not None and state.now_ms - entry.oldest_ms <= (cycle_s + SLACK_S) * 1000
-    return is_young and verdict.word in ("ok", None)
+    return is_young and state.is_running and verdict.word in ("ok", None)
 
 
 def _as_late(verdict: LagVerdict, state: GroupState, allowed_s: float | None) -> LagVerdict:

@@ -34,7 +34,7 @@ from logctl.admin.lag import habits
 from logctl.admin.lag.evidence import LagEvidence, Standstill, consumer_of
 from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_growths, lag_points, pace_of
 from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, latest_until, slow_word
-from logctl.admin.lag.verdict import MAX_POLL_S, LagVerdict
+from logctl.admin.lag.verdict import MAX_POLL_S, USUAL_INTERVAL_S, LagVerdict
 from logctl.admin.lag.waiting import waited_s
 from logctl.admin.lag.words import Progress
 from logctl.admin.listings.units import duration_text
@@ -492,7 +492,7 @@ class _Judge:
     def _with_wait(self, verdict: LagVerdict, position: _Position) -> LagVerdict:
         """Return the verdict with the figures of `floor.py`. Records that the consumer always leaves do not wait."""
         evidence, (column, entry), topic = self._evidence, position[:2], self._topics[position.entry.topic]
-        wait_s, is_stamped, prompt_s = verdict.still_s, False, 1.5 * self._interval_s + SLACK_S
+        wait_s, is_stamped, prompt_s = verdict.still_s, False, USUAL_INTERVAL_S + SLACK_S
         if entry.lag and entry.oldest_ms is not None and verdict.word == "ok":  # the usual case needs no estimate
             since_s = min(evidence.seen_unread[entry[:2]].at_s, evidence.oldest_s(entry))
             if self._now_s - since_s <= prompt_s:

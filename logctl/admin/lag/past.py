@@ -20,7 +20,7 @@ from logctl.admin.lag.earlier_work import has_quit
 from logctl.admin.lag.evidence import NO_REBALANCES, LagEvidence, Membership, Rewind, Standstill, Wait, is_cleared
 from logctl.admin.lag.resets import add_resets, reset_times_ms, without_resets
 from logctl.admin.lag.trend import SLACK_S, latest_until
-from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline, offset_array
 from logctl.client.positions import TopicPartition
 
@@ -46,6 +46,9 @@ class GroupPast(NamedTuple):
 
 def add_commits(evidence: LagEvidence, log: GroupLog) -> set[int]:
     """Add when and how often the group commits, and the group's resets. Return the times of the resets."""
+    evidence.had_members |= any(change.members for change in log.changes)
+    if evidence.had_members and not (log.changes or evidence.lag.group.members):
+        log = log._replace(changes=[MemberChange(0, frozenset())])  # the last member left before the log
     resets_ms = reset_times_ms(log)
     add_resets(evidence, log, resets_ms)
     evidence.pattern, evidence.logged_s = pattern_of(without_resets(log, resets_ms)), evidence.samples[-1].at_s

@@ -45,6 +45,7 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
     members = frozenset(member.member_id for member in lag.group.members)
     if [members] != [last.members for last in evidence.memberships[-1:]]:
         evidence.memberships = [*evidence.memberships[-_MEMBERSHIPS_KEPT:], Membership(at_s, members)]
+    evidence.had_members |= bool(members)
     evidence.has_grown = evidence.has_grown or _has_grown(before, lag)
     evidence.lag, evidence.now_ms = _with_unlisted(evidence, at_s, lag), now_ms
     _add_offsets(evidence, at_s)
@@ -69,6 +70,7 @@ def restarted(earlier: LagEvidence, at_s: float, lag: GroupLag) -> LagEvidence:
         at_s,
         known_s=min(earlier.began_s, earlier.watched_s),
         has_cycled=earlier.has_cycled,
+        had_members=earlier.had_members,
         has_grown=earlier.has_grown or _has_grown(before, lag),
         seen_unread={place: earlier.seen_unread[place] for place in unread},
     )
@@ -116,7 +118,8 @@ def _follow_positions(
             begins_run = old.member is None and entry.member is not None
             has_worked = begins_run or is_cleared(evidence.timeline, index, wait, old.committed or 0, committed[index])
             if has_worked and not was_replaced:
-                waits_s.append(0.0 if wait.is_minimum else wait.seconds - step_s)
+                if entry.member or not evidence.had_members:  # otherwise a reset or a job's run has ended the wait
+                    waits_s.append(0.0 if wait.is_minimum else wait.seconds - step_s)
                 evidence.add_wait(place, wait)
             evidence.add_move(at_s - step_s, wait)
             _add_move(evidence, index, old, step)
@@ -152,7 +155,7 @@ def _add_move(evidence: LagEvidence, index: int, old: PartitionLag, step: int) -
     from_offset = evidence.samples[-2].committed[index]
     if step < 0:
         return evidence.add_rewind(place, Rewind(at_s, from_offset))
-    if not entry.member and evidence.moves_s[-1] < at_s:
+    if not (entry.member or old.member) and evidence.moves_s[-1] < at_s:
         evidence.moves_s = evidence.moves_s[-1], at_s
     times = evidence.record_times.get(place, [])
     if entry.oldest_ms is not None and all(at_s - earlier_s >= _AGING_S for earlier_s, _ in times[-1:]):

@@ -4,7 +4,7 @@ The last `SHORT_S` are read first. They suffice if the members have not changed,
 
     idle      has no member and no commit, and its topics have had no record for the whole past
     on time   has only unread records that its commit interval explains
-    trailing  reads steadily written partitions without a pause, but later than any usual delay
+    trailing  reads steadily written partitions without a pause or a gain, but later than any usual delay
     standing  repeats the offsets that it also committed at the beginning of the whole past
 
 Any other group gets the whole past of `PAST_S`, in which earlier pauses and slow trends show.
@@ -105,4 +105,5 @@ def _is_trailing(row: PartitionLag, log: GroupLog, ends: Mapping[int, int], now_
     committed = [log.committed_at(row[:2], now_ms - age_s * 1000, row.committed) or UNKNOWN for age_s in ages_s]
     steps = (*pairwise(committed), *pairwise(ends[age_s] for age_s in ages_s))
     is_far = (row.oldest_ms or now_ms) < now_ms - 1.5 * MAX_USUAL_DELAY_S * 1000
-    return is_far and all(UNKNOWN < earlier < later for earlier, later in steps)
+    is_gaining = committed[-1] - committed[0] > ends[ages_s[-1]] - ends[ages_s[0]]  # the group's age then decides
+    return is_far and not is_gaining and all(UNKNOWN < earlier < later for earlier, later in steps)

@@ -50,7 +50,7 @@ class LagVerdict(NamedTuple):
     facts: str = ""
     """What is known of a late partition without a verdict: '12 min behind, last commit 4 s ago'."""
     waited_s: float = 0.0
-    """How long the oldest unread record has waited; 0 if the commit interval explains that wait."""
+    """How long the oldest unread record has waited; 0 for the short wait of a prompt consumer."""
     is_wait_stamped: bool = False
     """`waited_s` rests on the record's timestamp."""
     cycle_s: float = USUAL_INTERVAL_S

@@ -82,6 +82,7 @@ OF_CLIENTS = {".traffic", ".quotas"}
 """--topic has the traffic of one topic, and `quota explain` the quotas of one client."""
 ELSEWHERE = {
     "cluster clients": OF_CLIENTS,
+    "cluster health": {".observed_since_ms"},
     "group lag": OF_PARTITIONS | {".lost_records", ".never_committed_count", ".quota"},
     "mirror list": OF_ACCOUNTS,
     "mirror ls": OF_ACCOUNTS,

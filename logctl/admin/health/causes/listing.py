@@ -207,7 +207,7 @@ def _cause_lines(cause: Cause) -> Iterator[str]:
     yield f"  {cause['detail']}"
     yield from (f"  - {effect}" for effect in cause["effects"])
     if quiet_until_ms := cause.get("quiet_until_ms"):
-        yield f"  the group is new and may be in its first cycle; a warning follows at {iso_time(quiet_until_ms)[:19]}Z"
+        yield f"  the group may be in its first cycle; a warning follows after {iso_time(quiet_until_ms)[:19]}Z"
     if cause["hint"]:
         yield f"  hint: {cause['hint']}"
     yield from (f"  {remedy['label']}: {remedy['command']}" for remedy in cause["remedies"])

@@ -59,6 +59,8 @@ def loss_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
     elif backlog.members:
         hint = "running consumers may still hold these records in memory, and a reset or a restart would discard them; "
         hint, remedies = f"{hint}reset the group to the earliest offset only if its commits have stopped", []
+    elif not backlog.is_committing:
+        hint = f"the group has no members, so start its consumers; {hint}"
     extensions = [
         remedy for topic in numbers for remedy in longer_retention(evidence, topic, _age_ms(evidence, backlog, topic))
     ]

@@ -107,6 +107,13 @@ def retry_consumer(app):
     yield 1
 
 
+def backfills(app):
+    _begin(app, 1, 1)
+    app.arrivals, app.capacity = [[]], 7
+    app.write(6000, 3600)
+    yield 1
+
+
 def skips_do_not_help(app, partitions=3, rate=1.0):
     _begin(app, partitions, rate)
     yield 200
@@ -197,6 +204,18 @@ def dies_again(app, run_s=None, first_run_s=300):
     app.start(1)
     yield run_s or app.chance.randint(25, 40)
     app.start(0)
+
+
+def dies_and_is_reset(app):
+    _begin(app, 1, 2)
+    yield 180
+    app.commit_all()
+    app.start(0)
+    yield FAULT
+    for pause_s in (app.chance.randint(200, 400), 900, app.chance.randint(400, 600), app.chance.randint(95, 120)):
+        yield pause_s
+        app.committed[0] = len(app.arrivals[0])
+        app.commit_log[TOPIC, 0].append(LoggedCommit(wall_ms(app.now_s), app.committed[0]))
 
 
 def dies_again_after_a_while(app):

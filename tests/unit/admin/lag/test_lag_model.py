@@ -392,7 +392,8 @@ def test_a_lag_grows_if_it_exceeds_any_recent_lag(ends, is_growing) -> None:
         ("", True, 99, (0, 0), False),
         ("a", True, 200, (0, 0), False),
         ("", False, 200, (0, 150), False),
-        ("", False, 200, (150, 160), True),
+        ("", False, 200, (150, 160), False),
+        ("", False, 140, (150, 160), True),
     ],
 )
 def test_commits_count_as_self_assigned_only_after_the_last_member_left(members, logged, logged_s, moves_s, expected):

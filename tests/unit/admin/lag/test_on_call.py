@@ -95,6 +95,24 @@ def test_a_watcher_does_not_contradict_a_command(play):
     assert wrong == []
 
 
+@pytest.mark.parametrize("every_s", [None, 57, 290], ids=["watch", "job", "rare job"])
+def test_resets_never_make_a_dead_group_look_alive(every_s):
+    for seed in SEEDS:
+        watcher, store = Watcher(stories.dies_and_is_reset, seed), Store()
+        watcher.every_s, watcher.probes = 30, watcher.probes._replace(may_read_commits=True)
+        runs = (watcher.play(every_s) or watcher.single_run(store=store) for _ in range(2600 // (every_s or 1)))
+        said = runs if every_s else watcher.statements(2600)
+        titles = [(watcher.app.now_s, one.warnings) for one in said if one.judged.found.total]
+        assert [(at_s, one) for at_s, one in titles if at_s > 360 and one != ["Group app has no members"]] == [], seed
+
+
+@pytest.mark.parametrize(("at_s", "is_late"), [(330, False), (640, False), (700, True)])
+def test_a_first_run_gives_a_new_groups_backfill_eleven_minutes(at_s, is_late):
+    watcher = Watcher(stories.backfills, 0)
+    watcher.play(at_s)
+    assert bool(watcher.single_run().warnings) == is_late
+
+
 def test_a_skip_is_no_habit():
     for play in (stories.skips_do_not_help, stories.skips_do_not_help_on_a_quiet_topic):
         said = [(one, command_beside(watcher)) for watcher, one, _ in on_call(play, 0) if watcher.app.now_s > 480]
