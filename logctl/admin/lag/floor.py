@@ -42,6 +42,8 @@ class GroupState(NamedTuple):
     is_new: bool = False
     age_s: float = math.inf
     resets: Collection[TopicPartition] = ()
+    has_left: bool = False
+    """The group has had members, and does not run now."""
 
 
 def allowed_delay_s(cycle_s: float, *, is_unknown: bool) -> float:
@@ -88,7 +90,7 @@ def _has_caught_up(entry: PartitionLag, verdict: LagVerdict, cycle_s: float, sta
     if verdict.word == "ok" and verdict.progress not in ("catching-up", "waiting"):
         return verdict.waited_s <= cycle_s + SLACK_S
     is_young = entry.oldest_ms is not None and state.now_ms - entry.oldest_ms <= (cycle_s + SLACK_S) * 1000
-    return is_young and state.is_running and verdict.word in ("ok", None)
+    return is_young and not state.has_left and verdict.word in ("ok", None)
 
 
 def _as_late(verdict: LagVerdict, state: GroupState, allowed_s: float | None) -> LagVerdict:

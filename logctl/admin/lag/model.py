@@ -193,7 +193,8 @@ class LagModel:
         offsets = {(*place, reset.offset) for place, reset in evidence.resets.items()}
         resets = {entry[:2] for entry in lag.partitions if entry[:3] in offsets}
         age_s = evidence.samples[-1].at_s - evidence.began_s
-        return GroupState(self.now_ms, evidence.is_running, is_written, evidence.is_new, age_s, resets)
+        has_left = evidence.had_members and not evidence.is_running
+        return GroupState(self.now_ms, evidence.is_running, is_written, evidence.is_new, age_s, resets, has_left)
 
 
 def _between_runs(verdict: LagVerdict) -> LagVerdict:
