@@ -120,6 +120,13 @@ def test_a_refused_recipient_does_not_repeat_the_mail_to_the_others(receiver):
         assert len(mailbox.messages) == 1
 
 
+def test_an_open_problem_of_0_8_0_stays_open(tmp_path):
+    stored = {"cause": {"name": "group-stalled group a"}, "seen_ms": 1, "announced_ms": 2, "usual_s": 30.0}
+    (tmp_path / "state").write_text(json.dumps({"version": 1, "problems": [stored], "outbox": []}))
+    [problem] = WatchStateFile(tmp_path / "state", pytest.fail).load().problems
+    assert (problem.is_open, problem.cause) == (True, stored["cause"])
+
+
 def test_a_damaged_or_unwritable_state_gives_one_warning(tmp_path):
     lines = []
     (tmp_path / "state").write_text("{")
