@@ -159,9 +159,13 @@ class LagEvidence(GroupFacts):
 
     @property
     def is_written(self) -> bool:
-        """Return whether the group's topics got records within the samples, or after a service has lately ended."""
-        has_quit = self.quit_s >= max(self.memberships[-1].at_s, self.samples[-1].at_s - PAST_S)
-        return has_quit or self.samples[0].ends != self.samples[-1].ends
+        """Return whether the group's topics got records within the samples."""
+        return self.samples[0].ends != self.samples[-1].ends
+
+    @property
+    def has_quit(self) -> bool:
+        """Return whether the group lately ran like a service, and records arrived after its last member left."""
+        return self.quit_s >= max(self.memberships[-1].at_s, self.samples[-1].at_s - PAST_S)
 
     @property
     def samples(self) -> list[OffsetSample]:

@@ -46,9 +46,8 @@ class GroupState(NamedTuple):
     """The group has had members, and does not run now."""
 
 
-def allowed_delay_s(cycle_s: float, *, is_unknown: bool) -> float:
-    """Return the allowed delay of a group without a declared one. `is_unknown`: its cycle may be longer."""
-    return max(FIRST_CYCLE_S if is_unknown else ALLOWED_S, 2 * cycle_s)
+def concerns_floor(verdict: LagVerdict) -> bool:
+    return bool(verdict.waited_s or verdict.facts or verdict.is_problem)
 
 
 def grace_s(verdicts: Sequence[LagVerdict], state: GroupState, problems: OpenProblems) -> float:
@@ -68,17 +67,21 @@ def with_floor(
     is_new = state.is_new or state.age_s < FIRST_CYCLE_S
     floored, still_open = [], {}
     for entry, verdict in zip(lag.partitions, verdicts, strict=True):
-        if not (problems or verdict.waited_s or verdict.is_problem):
+        if not (problems or concerns_floor(verdict)):
             floored.append(verdict)
             continue
         cycle_s = problems.get(place := entry[:2], verdict.cycle_s)
-        allowed_s = allowed_delay_s(cycle_s, is_unknown=is_new or verdict.lacks_cycle)
+        allowed_s = max(FIRST_CYCLE_S if is_new or verdict.lacks_cycle else ALLOWED_S, 2 * cycle_s)
         is_overdue = verdict.waited_s > allowed_s and is_in_use and verdict.word != "unsubscribed"
         is_held = place in problems and (place in state.resets or not _has_caught_up(entry, verdict, cycle_s, state))
         if is_overdue or is_held or verdict.is_problem:
             still_open[place] = cycle_s
         if is_overdue or (is_held and (entry.lag or verdict.still_s)):
             verdict = _as_late(verdict, state, allowed_s if is_overdue else None)
+        elif verdict.facts and entry.oldest_ms is not None:
+            verdict = verdict._replace(
+                may_be_late=min(state.age_s, (state.now_ms - entry.oldest_ms) / 1000) > allowed_s
+            )
         floored.append(verdict)
     return tuple(floored), still_open
 

@@ -366,7 +366,8 @@ class _Judge:
                 _NO_COMMIT._replace(progress="overdue") if evidence.standstills[entry[:2]].lacks_rhythm else _NO_COMMIT
             )
         if is_confirmed or self._group.members:
-            return _stopped(unread, still_s, True)._replace(progress="lag-growing" if self._is_written else None)
+            is_missed = self._is_written or evidence.has_quit
+            return _stopped(unread, still_s, True)._replace(progress="lag-growing" if is_missed else None)
         if (
             len(evidence.memberships) > 1
             and self._is_written

@@ -15,7 +15,7 @@ from logctl.admin.groups.commit_pattern import PAST_S
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.lag.evidence import LagEvidence
-from logctl.admin.lag.floor import GroupState, OpenProblems, grace_s, with_declared_delay, with_floor
+from logctl.admin.lag.floor import GroupState, OpenProblems, concerns_floor, grace_s, with_declared_delay, with_floor
 from logctl.admin.lag.hot_partitions import with_hot_share
 from logctl.admin.lag.judge import ALL_READ, LagLimits, judge_partitions
 from logctl.admin.lag.memory import LagMemory, evidence_of, kept_group
@@ -172,7 +172,7 @@ class LagModel:
         """Return the verdicts under the group's allowed delay, and the group's grace. Opens and ends problems."""
         name, left_s = lag.group.name, 0.0
         problems, allowed_s = self._problems.pop(name, {}), self.allowed_delays.get(name)
-        if not allowed_s and (problems or any(verdict.waited_s or verdict.is_problem for verdict in verdicts)):
+        if not allowed_s and (problems or any(map(concerns_floor, verdicts))):
             state = self._state_of(lag, verdicts)
             if not (left_s := grace_s(verdicts, state, problems)):
                 floored, self._problems[name] = with_floor(lag, verdicts, state, problems)
@@ -189,7 +189,7 @@ class LagModel:
         if lag.group.kind == SHARE:
             return GroupState(self.now_ms, bool(lag.group.members), is_written)
         evidence = self.evidence[lag.group.name]
-        is_written = is_written or evidence.has_grown or evidence.is_written
+        is_written = is_written or evidence.has_grown or evidence.is_written or evidence.has_quit
         offsets = {(*place, reset.offset) for place, reset in evidence.resets.items()}
         resets = {entry[:2] for entry in lag.partitions if entry[:3] in offsets}
         age_s = evidence.samples[-1].at_s - evidence.began_s

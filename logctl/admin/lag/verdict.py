@@ -59,6 +59,8 @@ class LagVerdict(NamedTuple):
     """Too few of the group's earlier commits are known for its cycle."""
     is_late: bool = False
     """The partition is late by the rules of `floor.py`."""
+    may_be_late: bool = False
+    """The partition has no verdict, and is late if its timestamps are the times of writing."""
     hot_share: float = 0.0
     """The partition's share of its topic's load, if that is why more consumers would not help."""
 

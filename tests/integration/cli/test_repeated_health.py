@@ -16,6 +16,7 @@ from support.fixtures.cli import run
 from support.waiting import wait_until
 
 from logctl.admin.health.causes import round_store
+from logctl.admin.health.causes.evidence import WAITS
 from logctl.client.deadline import now_ms
 from logctl.common.errors import DeadlineExceeded
 from logctl.common.system.folders import state_home
@@ -109,6 +110,16 @@ def test_a_run_that_cannot_store_anything_says_so(logctl, dead):
     (state_home() / "health").write_text("")
     result = logctl("cluster", "health", "-o", "json")
     assert (health(result)["observed_since_ms"], str(state_home() / "health") in result.err) == (None, True)
+
+
+def test_a_first_run_does_not_call_an_undecided_late_group_healthy(logctl, bootstrap, topic, later, monkeypatch):
+    monkeypatch.setattr("logctl.admin.lag.probes.ClusterProbes.pasts", lambda *_: ({}, {}))
+    write_old_records(bootstrap, topic, "abcde", 2 * DAY_MS)
+    commit(logctl, topic, topic, 1)
+    with member(bootstrap, topic, topic):
+        result = logctl("cluster", "health", "-o", "json")
+    unchecked = [cause["name"] for cause in health(result)["causes"] if cause["unchecked_since_ms"]]
+    assert (unchecked, result.code == 4) == ([f"other cluster unread {WAITS}"], False)
 
 
 def test_runs_at_the_same_time_leave_one_private_store(logctl, bootstrap):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from itertools import starmap
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
@@ -16,7 +15,6 @@ from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.health.causes.evidence import Backlog, RetentionRules
 from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.health.causes.shared_samples import SharedSampler
-from logctl.admin.lag.floor import allowed_delay_s
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.listings.wording import with_noun
@@ -163,15 +161,10 @@ def require_past(cluster: Cluster, backlogs: Iterable[Backlog], deadline: Deadli
         )
 
 
-def require_verdicts(backlogs: Iterable[Backlog], now_ms: int) -> None:
+def require_verdicts(backlogs: Iterable[Backlog]) -> None:
     """Raise OperationFailed if a group has no verdict, although its timestamps exceed its allowed delay."""
-
-    def may_be_late(entry: PartitionLag, verdict: LagVerdict) -> bool:
-        allowed_s = allowed_delay_s(verdict.cycle_s, is_unknown=verdict.lacks_cycle)
-        return bool(verdict.facts) and now_ms - (entry.oldest_ms or now_ms) > allowed_s * 1000
-
     without_problem = (one for one in backlogs if not any(verdict.is_problem for _, verdict in one.partitions))
-    undecided = [one.group for one in without_problem if any(starmap(may_be_late, one.partitions))]
+    undecided = [one.group for one in without_problem if any(verdict.may_be_late for _, verdict in one.partitions)]
     if undecided:
         raise OperationFailed(
             f"a first run cannot tell whether the unread records of {with_noun('group', undecided)} have waited, or "

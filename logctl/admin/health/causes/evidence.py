@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 
 Judged = tuple["PartitionLag", "LagVerdict"]
 GROUPS: Final = "consumer groups"
-"""A key of `Evidence.unread`."""
+WAITS: Final = "waits of late groups"
+"""Keys of `Evidence.unread`."""
 
 
 class LocalRetention(NamedTuple):

@@ -15,7 +15,7 @@ from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings, re
 from logctl.admin.health.causes.brokers import down_brokers
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.emergency_limits import EmergencyLimitReader
-from logctl.admin.health.causes.evidence import GROUPS, Evidence, ProducerQuota, RetentionRules
+from logctl.admin.health.causes.evidence import GROUPS, WAITS, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.health.causes.growth import GrowthMeter, ReplicaId
 from logctl.admin.health.causes.hooks import BacklogFilter
 from logctl.admin.health.causes.hot_keys import hot_keys
@@ -238,9 +238,9 @@ class CauseMonitor:
         with self._reading(_COMMITS):
             if not is_watcher and self._sampler.monitor.has_unread_past:
                 require_past(cluster, self._groups.backlogs, deadline)
-        with self._reading("waits of late groups"):
+        with self._reading(WAITS):
             if not (is_watcher or self.observed_ms or _COMMITS in self._unread):
-                require_verdicts(self._groups.backlogs, int(self._clock() * 1000))
+                require_verdicts(self._groups.backlogs)
         positions = None if GROUPS in self._unread else self._reader.positions
         self._reuse.keep_if_idle(
             "lag", view.taken_s, positions, cluster.client.traffic_bytes - before_bytes, FOR_FIGURES

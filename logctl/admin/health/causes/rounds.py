@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.health.causes.evidence import Evidence
+from logctl.admin.health.causes.evidence import WAITS, Evidence
 from logctl.admin.health.causes.listing import HEALTH, folded, health_item
 from logctl.admin.health.causes.model import Cause, is_unchecked, needs_attention
 from logctl.admin.health.causes.monitor import CauseMonitor
@@ -78,10 +78,11 @@ class HealthRounds:
 
 
 def _unread(report: HealthReport, evidence: Evidence | None) -> dict[str, LogctlError]:
-    """Return the checks and the data that could not be read for another reason than a missing right."""
+    """Return the checks and the data that could not be read for another reason than a missing right. A group that
+    may be late counts only with --fail-on, as a late group does."""
     checks = {finding.check: finding.obstacle for finding in report.findings if finding.serious and finding.obstacle}
     others = evidence.unread.items() if evidence else ()
-    return checks | {name: error for name, error in others if not isinstance(error, AccessDenied)}
+    return checks | {name: error for name, error in others if name != WAITS and not isinstance(error, AccessDenied)}
 
 
 def _is_settled(report: HealthReport) -> bool:

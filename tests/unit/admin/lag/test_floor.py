@@ -81,3 +81,10 @@ def test_an_unknown_cycle_may_last_eleven_minutes(is_new, age_s, lacks_cycle):
 def test_only_a_new_groups_plain_standstill_may_be_a_first_pause(is_new, verdict, problems, left_s):
     verdicts = [LagVerdict("ok", ""), LagVerdict("stalled", "", still_s=60)._replace(**verdict)]
     assert grace_s(verdicts, RUNNING._replace(is_new=is_new), problems) == left_s
+
+
+@pytest.mark.parametrize(("age_s", "may_be_late"), [(math.inf, True), (600, False)])
+def test_old_timestamps_leave_an_undecided_group_in_doubt_unless_the_group_is_new(age_s, may_be_late):
+    lag, state = look(row(0, 5, 55)._replace(oldest_ms=0)), RUNNING._replace(age_s=age_s)
+    [verdict], problems = with_floor(lag, [LagVerdict(None, "", facts="11 d behind")], state, {})
+    assert (verdict.may_be_late, problems) == (may_be_late, {})
