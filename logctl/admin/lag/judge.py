@@ -34,8 +34,8 @@ from logctl.admin.lag import habits
 from logctl.admin.lag.evidence import LagEvidence, Standstill, consumer_of
 from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_growths, lag_points, pace_of
 from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, latest_until, slow_word
-from logctl.admin.lag.verdict import MAX_POLL_S, USUAL_INTERVAL_S, LagVerdict
-from logctl.admin.lag.waiting import waited_s
+from logctl.admin.lag.verdict import MAX_POLL_S, LagVerdict
+from logctl.admin.lag.waiting import UsualWait, with_wait
 from logctl.admin.lag.words import Progress
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
@@ -172,7 +172,8 @@ class _Judge:
             if own := paces.get(column):
                 verdict = self._with_rates(verdict, column, own)
             if column in positions and entry.end is not None and not entry.may_be_markers:
-                verdict = self._with_wait(verdict, positions[column])
+                usual = partial(self._usual_wait, positions[column])
+                verdict = with_wait(verdict, evidence, column, self._interval_s, usual)
             yield column, self._with_transaction(verdict, column) if entry.held_back else verdict
 
     # -- figures -------------------------------------------------------------------------------------------------------
@@ -490,29 +491,9 @@ class _Judge:
     def _is_delayed_as_usual(self, position: _Position) -> bool:
         return self._limits == LagLimits() and position.age_s < self._topics[position.entry.topic].delays_s[1]
 
-    def _with_wait(self, verdict: LagVerdict, position: _Position) -> LagVerdict:
-        """Return the verdict with the figures of `floor.py`. Records that the consumer always leaves do not wait."""
-        evidence, (column, entry), topic = self._evidence, position[:2], self._topics[position.entry.topic]
-        wait_s, is_stamped, prompt_s = verdict.still_s, False, USUAL_INTERVAL_S + SLACK_S
-        if entry.lag and entry.oldest_ms is not None and verdict.word == "ok":  # the usual case needs no estimate
-            since_s = min(evidence.seen_unread[entry[:2]].at_s, evidence.oldest_s(entry))
-            if self._now_s - since_s <= prompt_s:
-                return verdict
-        wait_of = partial(waited_s, evidence, column, interval_s=self._interval_s, stood_s=verdict.still_s)
-        if entry.lag:
-            wait_s, is_stamped = wait_of(entry.aged_offset)
-        if entry.lag and wait_s > prompt_s and self._is_running and topic.leftover:
-            wait_s = wait_of(entry.aged_offset + topic.leftover)[0] if entry.lag > topic.leftover else 0.0
-        if wait_s <= prompt_s and not (verdict.is_problem or verdict.facts):
-            return verdict
-        return verdict._replace(
-            waited_s=wait_s,
-            is_wait_stamped=is_stamped,
-            cycle_s=max(
-                self._interval_s, position.rhythm_s, topic.delays_s[0], habits.longest_wait_s(evidence, entry[:2])
-            ),
-            lacks_cycle=entry.committed is None or evidence.standstills[entry[:2]].lacks_rhythm,
-        )
+    def _usual_wait(self, position: _Position) -> UsualWait:
+        topic = self._topics[position.entry.topic]
+        return UsualWait(topic.leftover if self._is_running else 0, max(position.rhythm_s, topic.delays_s[0]))
 
     def _with_facts(self, verdict: LagVerdict, entry: PartitionLag, position: _Position) -> LagVerdict:
         evidence = self._evidence
