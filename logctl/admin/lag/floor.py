@@ -1,4 +1,4 @@
-"""Keeps a late group a warning until the group has caught up, whatever the judge's rules say.
+"""Keeps a late group a warning until the group has caught up, whatever the judge's verdict is.
 
 A partition is *late* in these two cases:
 
@@ -47,6 +47,7 @@ class GroupState(NamedTuple):
 
 
 def concerns_floor(verdict: LagVerdict) -> bool:
+    """Return whether the partition has a fault, or has records that have waited."""
     return bool(verdict.waited_s or verdict.facts or verdict.is_problem)
 
 

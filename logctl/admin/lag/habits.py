@@ -9,7 +9,7 @@ from statistics import median_low
 from typing import Final
 
 from logctl.admin.groups.commit_pattern import MAX_PATIENCE_S, patience_for
-from logctl.admin.lag.evidence import LagEvidence
+from logctl.admin.lag.evidence import LagEvidence, Wait
 from logctl.admin.lag.pace import Commit
 from logctl.admin.lag.trend import SLACK_S, TREND_S
 from logctl.admin.lag.verdict import USUAL_INTERVAL_S
@@ -48,8 +48,7 @@ def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
     has_left = len(evidence.memberships) > 1 and not members and not evidence.is_self_assigned
     if has_left and evidence.has_past and not _runs_at_intervals(evidence, place):
         return 0.0
-    kept_s = evidence.samples[-1].at_s - _WAITS_KEPT_S
-    waits = [wait for wait in evidence.long_waits.get(place, ()) if wait.at_s > kept_s]
+    waits = _recent_waits(evidence, place)
     runs_s, pauses_s = _runs_and_pauses_s(evidence)
     if has_left and len(runs_s) > 1:  # the backlog before the first run may be far older than a pause
         cycle_s = max(pauses_s) + max(runs_s)
@@ -63,9 +62,12 @@ def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
 
 def longest_wait_s(evidence: LagEvidence, place: TopicPartition) -> float:
     """Return the longest recent wait after which the consumer cleared a partition's records."""
+    return max((wait.seconds for wait in _recent_waits(evidence, place) if not wait.is_minimum), default=0.0)
+
+
+def _recent_waits(evidence: LagEvidence, place: TopicPartition) -> list[Wait]:
     kept_s = evidence.samples[-1].at_s - _WAITS_KEPT_S
-    waits = evidence.long_waits.get(place, ())
-    return max((wait.seconds for wait in waits if wait.at_s > kept_s and not wait.is_minimum), default=0.0)
+    return [wait for wait in evidence.long_waits.get(place, ()) if wait.at_s > kept_s]
 
 
 def _runs_at_intervals(evidence: LagEvidence, place: TopicPartition) -> bool:

@@ -1,9 +1,9 @@
 """Chooses the groups whose past is read, and reads what their samples do not show.
 
-A past is read when a group is first late, and for each late sample that follows a long step.
- Members come and go between samples, and a sample cannot tell a reset from a
-commit. So a watcher reads the past again before it reports a new fault, a changed fault or the end of a fault, and at
-growing intervals while a fault lasts. A group that keeps up causes no further read.
+A past is read when a group is first late, and for each late sample that follows a long step. Members come and go
+between samples, and a reset looks like a commit in a sample. So a watcher reads the past again before it reports a new
+fault, a changed fault or the end of a fault, and at growing intervals while a fault lasts. A group that keeps up causes
+no further read.
 """
 
 from __future__ import annotations
@@ -115,7 +115,7 @@ def _has_old_records(evidence: LagEvidence) -> bool:
 
 def _is_active(evidence: LagEvidence) -> bool:
     """Return whether the group has members or its topics get records. Other groups are retired, and often many."""
-    return bool(evidence.lag.group.members) or evidence.samples[0].ends != evidence.samples[-1].ends
+    return bool(evidence.lag.group.members) or evidence.is_written
 
 
 def _may_wait_for_cluster(evidence: LagEvidence) -> bool:

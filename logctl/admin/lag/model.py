@@ -106,7 +106,7 @@ class LagModel:
         self._problems = {name: self._problems[name] for name in self._problems if name in known or not lags}
 
     def _continued(self, earlier: LagEvidence | None, at_s: float, lag: GroupLag) -> LagEvidence:
-        """Return the evidence to which a sample is added. Long after an earlier model, the group's past says more
+        """Return the evidence to which a sample is added. Long after an earlier model, the group's past shows more
         than that model's samples, and a problem stays open only if its records still wait."""
         if earlier is None:
             is_new = self._has_listed or all(entry.committed is None for entry in lag.partitions)

@@ -73,7 +73,7 @@ class LagVerdict(NamedTuple):
         """Return whether the lag is a warning. A stopped group on quiet topics may be a batch job, or retired."""
         if self.word == "stopped" and self.is_confirmed and (self.produce_rate or self.progress == "lag-growing"):
             return True
-        return self.is_late or self.word in ("stalled", "behind", "falling-behind")
+        return self.is_late or self.is_slow or self.word == "stalled"
 
     @property
     def lag_rate(self) -> float | None:

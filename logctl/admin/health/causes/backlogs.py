@@ -167,7 +167,7 @@ def require_verdicts(backlogs: Iterable[Backlog]) -> None:
     undecided = [one.group for one in without_problem if any(verdict.may_be_late for _, verdict in one.partitions)]
     if undecided:
         raise OperationFailed(
-            f"a first run cannot tell whether the unread records of {with_noun('group', undecided)} have waited, or "
+            f"a first run cannot decide whether the unread records of {with_noun('group', undecided)} have waited, or "
             "only have old timestamps",
             "repeat the command in a minute, or add --watch",
         )

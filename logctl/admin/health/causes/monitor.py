@@ -51,6 +51,7 @@ _LAG_PATIENCE_S: Final = 24.0
 """Reading the past of a large cluster's groups takes up to half of this time."""
 _COMMITS: Final = "commits in __consumer_offsets"
 _ENDS_EVERY_S: Final = 55.0
+"""How often a watch reads the ends of all topics, unless a topic has a limit of silence."""
 _REUSE: Final = 50
 """A watch stores its rounds again after this multiple of the CPU time that the last time took."""
 
@@ -71,7 +72,7 @@ class CauseMonitor:
         self._keeps_rounds = keeps_rounds and self._complete
         self.store: RoundStore | None = None
         self.observed_ms: int | None = None
-        """The time of the first round that the last round knew of; None if the last round was the first."""
+        """The time of the first round that the last round builds on; None if the last round was the first."""
         self._limits = limits or HealthThresholds()
         self._clock = clock
         self._meter = GrowthMeter()

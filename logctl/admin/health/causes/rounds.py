@@ -60,7 +60,7 @@ class HealthRounds:
             return report, self._causes.causes(session, report)
 
     def _note_first_round(self, session: Session) -> None:
-        """Say what a single run without an earlier round could not know, if a group lags."""
+        """Print what is unknown in a single run without an earlier round, if a group lags."""
         store, evidence = self._causes.store, self._causes.evidence
         is_alone = store and (store.failure or not self._causes.observed_ms)
         if store and is_alone and evidence and evidence.backlogs and not session.watched:

@@ -7,7 +7,9 @@ import pytest
 
 from logctl.admin.lag import habits, late_groups
 from logctl.admin.lag.earlier_work import has_quit
+from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
+from logctl.admin.timeline.timeline import Timeline
 
 PLACE = ("t", 0)
 
@@ -115,7 +117,9 @@ def test_growing_ends_show_that_a_service_or_a_group_as_old_as_its_topic_has_qui
 @pytest.mark.parametrize(("members", "end", "is_active"), [(["a"], 1, True), ([], 2, True), ([], 1, False)])
 def test_only_a_group_with_members_or_new_records_has_its_past_read_again(members, end, is_active):
     samples = [SimpleNamespace(ends=[1]), SimpleNamespace(ends=[end])]
-    evidence = SimpleNamespace(lag=SimpleNamespace(group=SimpleNamespace(members=members)), samples=samples)
+    evidence = LagEvidence(
+        SimpleNamespace(group=SimpleNamespace(members=members)), 0, timeline=Timeline(samples=samples)
+    )
     assert late_groups._is_active(evidence) is is_active
 
 
