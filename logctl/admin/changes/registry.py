@@ -210,7 +210,7 @@ def _noun_of(module: str) -> str:
     declared = (
         word for word, command in service_commands().items() if command.catalogue and module.endswith(command.catalogue)
     )
-    return next(declared, module.rpartition(".")[2])
+    return next(declared, module.rpartition(".")[2].partition("_")[0])
 
 
 def entries_of[Entry: CatalogueEntry](noun: str, kind: type[Entry]) -> dict[str, Entry]:

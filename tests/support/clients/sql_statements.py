@@ -13,9 +13,9 @@ from typing import Any
 
 from support.command_runner import CommandResult, run_command
 
-from logctl.admin.catalogue.cluster import HEALTH
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.health.causes.listing import HEALTH
 from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.topic_table import create_table
 from logctl.services.sql.admin.definitions.store import read_definitions
