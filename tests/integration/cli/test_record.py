@@ -190,9 +190,9 @@ POSITIONS = [
 def test_reading_begins_and_ends_at_the_given_offsets(logctl: Logctl, topic: str) -> None:
     """Six records, one a second from 2023-11-14T22:13:20Z on, in three batches."""
     rows = [json.dumps({"value": str(number), "timestamp": 1_700_000_000_000 + number * 1000}) for number in range(6)]
+    assert logctl("config", "set", "--topic", topic, "retention.ms=-1", "-y").code == 0
     for first in (0, 2, 4):
-        load = "record", "produce", topic, "--json", "--allow", "copies-expire"
-        assert logctl(*load, stdin=lines(rows[first : first + 2])).code == 0
+        assert logctl("record", "produce", topic, "--json", stdin=lines(rows[first : first + 2])).code == 0
     for flags, expected in POSITIONS:
         done = logctl("record", "consume", topic, *flags)
         assert (flags, done.code, "".join(done.out.split())) == (flags, 0, expected)

@@ -31,7 +31,7 @@ class Group:
     def __init__(self, shell: Shell) -> None:
         self.shell, self.name = shell, f"group-{next(_numbers)}"
         self.committed = Committed(shell.address, self.name)
-        shell.ask("TopicCommand", "--create", "--topic", self.name, "--partitions", "2")
+        shell.ask("TopicCommand", "--create", "--topic", self.name, "--partitions", "2", "--config", "retention.ms=-1")
         messages = [Message(b"x", timestamp_ms=BEGAN_MS + 1000 * number) for number in range(COUNT)]
         for partition in (0, 1):
             produce(Librdkafka(), shell.address, self.name, messages, partition=partition)

@@ -101,6 +101,7 @@ def test_kafka_console_producer_and_consumer(shell: Shell) -> None:
 
 def test_kafka_get_offsets_and_delete_records(shell: Shell, tmp_path: Path) -> None:
     messages = [Message(b"x", timestamp_ms=1_700_000_000_000 + number) for number in (0, 9, 2, 3, 4)]
+    shell.ask("TopicCommand", "--create", "--topic", "counted", "--config", "retention.ms=-1")
     produce(Librdkafka(), shell.address, "counted", messages)
 
     def at(time: str) -> str:

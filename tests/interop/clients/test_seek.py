@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 from support.clients import Client, Message, Sending, Start, produce, read
 from support.fixtures.clients import MakeTopic
 
-BASE_MS = 1_700_000_000_000
+BASE_MS = int(time.time() * 1000) - 60_000
+"""Recent, because the node's check of retention would delete older records in the middle of a test."""
 
 
 @pytest.mark.parametrize("codec", ["none", "zstd"])

@@ -19,8 +19,9 @@ def fill(
     headers: list[tuple[str, bytes]] | None = None,
     **configs: str,
 ) -> None:
-    """Create the topic, unless it exists, and write the records in order, with timestamps a second apart."""
-    settings = {name.replace("_", "."): value for name, value in configs.items()}
+    """Create the topic, unless it exists, and write the records in order, with timestamps a second apart. These are
+    of 2023, so the topic keeps its records for ever unless `configs` say otherwise."""
+    settings = {"retention.ms": "-1"} | {name.replace("_", "."): value for name, value in configs.items()}
     admin = AdminClient({"bootstrap.servers": address})
     failure = admin.create_topics([NewTopic(topic, partitions, 1, config=settings)])[topic].exception(30)
     assert failure is None or "exist" in str(failure), failure
