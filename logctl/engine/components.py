@@ -190,6 +190,8 @@ class NodeComponents:
                 segment_bytes=settings.integer("metadata.log.segment.bytes"),
                 snapshot_interval_bytes=settings.integer("metadata.log.max.record.bytes.between.snapshots"),
                 snapshot_interval_ms=settings.integer("metadata.log.max.snapshot.interval.ms"),
+                retention_bytes=settings.integer("metadata.max.retention.bytes"),
+                retention_ms=settings.integer("metadata.max.retention.ms"),
             ),
         )
 

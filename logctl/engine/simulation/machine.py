@@ -99,6 +99,7 @@ class Machine:
             "log.cleaner.backoff.ms": "300",
             "log.flush.offset.checkpoint.interval.ms": choose(("1000", "60000")),
             "metadata.log.max.record.bytes.between.snapshots": choose(("3000", "20971520")),
+            "metadata.max.retention.bytes": "15000",
             "replica.lag.time.max.ms": choose(("700", "700", "2000", "30000")),
             "replica.fetch.wait.max.ms": choose(("50", "500")),
             "replica.fetch.max.bytes": choose(("1", "2000", "1048576")),

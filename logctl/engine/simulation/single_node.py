@@ -49,6 +49,7 @@ class SingleNodeSimulation(SimulatedCluster):
             "controller.quorum.voters": "",
             "log.flush.offset.checkpoint.interval.ms": choose(("200", "1000", "60000")),
             "metadata.log.max.record.bytes.between.snapshots": choose(("1000", "5000", "20971520")),
+            "metadata.max.retention.bytes": "10000",
         }
         super().__init__(seed, 1, settings)
         [self.machine] = self.machines.values()

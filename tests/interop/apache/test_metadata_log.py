@@ -37,7 +37,7 @@ def admin_of(node: apache.ApacheNode) -> AdminClient:
 
 def busy_node(directory: Path) -> OneNode:
     """A node with some history: topics made and deleted, restarts, snapshots."""
-    node = running(directory, Options(snapshot_interval_bytes=3_000))
+    node = running(directory, Options(snapshot_interval_bytes=3_000, retention_bytes=0))
     node.create("orders", partitions=3)
     for number in range(20):
         node.create(f"topic-{number}", partitions=2)

@@ -160,7 +160,7 @@ def test_a_directory_with_every_feature_returns_to_apache_kafka_unchanged(tmp_pa
     """A directory as Apache Kafka 4.3.1 formats it for one node that stands alone: with every feature, and its voter
     named in the metadata log. Our node even rewrites that log to a snapshot.
     """
-    often = {"metadata.log.max.record.bytes.between.snapshots": "2000"}
+    often = {"metadata.log.max.record.bytes.between.snapshots": "2000", "metadata.max.retention.bytes": "1"}
     shared = Shared(tmp_path, often, ALL_OF_APACHE, voters_in_log=True)
     with shared.apache() as peer:
         use_all_of(peer)

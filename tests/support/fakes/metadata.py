@@ -20,7 +20,7 @@ from logctl.engine.storage.meta_properties import format_directories, read_ident
 from logctl.wire.messages.create_topics import CreateTopicsRequest
 
 NOW_MS = 1_700_000_000_000
-SMALL = Options(snapshot_interval_bytes=2_000)
+SMALL = Options(snapshot_interval_bytes=2_000, retention_bytes=0)
 
 
 class OneNode:

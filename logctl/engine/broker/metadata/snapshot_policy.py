@@ -1,15 +1,18 @@
 """When the metadata log's snapshots are made, and what may go when they are there.
 
 Snapshots bound the next start. One is due when enough was appended since the last, or anything some time ago; it is
-made from the committed image, which never changes, so the shell may run the task in another thread. The newest two are
-kept, and the log behind the older.
+made from the committed image, which never changes, so the shell may run the task in another thread.
+
+The newest two snapshots are always kept, with the log behind the older. Earlier snapshots and their log are the
+cluster's history of changes, and stay for the retention. The log can only be replayed from a snapshot, so the history
+is shortened from one snapshot to the next; a few snapshots in each period of retention suffice for that.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.engine.broker.metadata.batches import ControlRecord
 from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, encode_snapshot, list_snapshots
@@ -20,15 +23,53 @@ from logctl.engine.controller.versions import record_version
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.log import Log
 
+_WEEK_MS: Final = 604_800_000
+_ALWAYS_KEPT: Final = 2
+_STARTS_PER_RETENTION: Final = 7
+
 
 class Options(NamedTuple):
-    """Settings of the metadata log: metadata.log.segment.bytes, metadata.log.max.record.bytes.between.snapshots and
-    metadata.log.max.snapshot.interval.ms (0: only the bytes count).
+    """Settings of the metadata log: metadata.log.segment.bytes, metadata.log.max.record.bytes.between.snapshots,
+    metadata.log.max.snapshot.interval.ms (0: only the bytes count), and metadata.max.retention.bytes and .ms
+    (negative: no limit).
     """
 
     segment_bytes: int = 1 << 30
     snapshot_interval_bytes: int = 20 << 20
     snapshot_interval_ms: int = 3_600_000
+    retention_bytes: int = 100 << 20
+    retention_ms: int = _WEEK_MS
+
+
+class ReplayStart(NamedTuple):
+    """A point from which the log can be replayed: a snapshot, or None for offset 0. `log_bytes`: of the log from there
+    on."""
+
+    snapshot: OffsetAndEpoch | None
+    at_ms: int
+    size_bytes: int
+    log_bytes: int
+
+
+def retained(starts: Sequence[ReplayStart], options: Options, now_ms: int) -> list[ReplayStart]:
+    """Return the starts to keep. Both lists begin with the newest."""
+    kept, earlier = list(starts[:_ALWAYS_KEPT]), starts[_ALWAYS_KEPT:]
+    gap_ms = (options.retention_ms if options.retention_ms >= 0 else _WEEK_MS) // _STARTS_PER_RETENTION
+    spaced: list[ReplayStart] = []
+    for start in reversed(earlier):
+        if not spaced or start.at_ms - spaced[-1].at_ms >= gap_ms or _is_large(spaced[-1], start, options):
+            spaced.append(start)
+    for start in reversed(spaced):
+        size_bytes = sum(one.size_bytes for one in kept) + start.size_bytes + start.log_bytes
+        if 0 <= options.retention_ms <= now_ms - kept[-1].at_ms or 0 <= options.retention_bytes < size_bytes:
+            break
+        kept.append(start)
+    return kept
+
+
+def _is_large(older: ReplayStart, newer: ReplayStart, options: Options) -> bool:
+    """Return whether the log between two starts takes its share of the retention's bytes."""
+    return 0 <= options.retention_bytes <= (older.log_bytes - newer.log_bytes) * _STARTS_PER_RETENTION
 
 
 @dataclass(slots=True)
@@ -129,7 +170,7 @@ class SnapshotKeeper:
         self._notes.append(f"The metadata snapshot {task.snapshot.file_name} could not be written: {fault.message}")
 
     def written(self, task: SnapshotTask) -> None:
-        """It is on disk: older snapshots but one go, and the log that they alone needed."""
+        """It is on disk: snapshots beyond the retention go, and the log that they alone needed."""
         self._runs = False
         now_ms = self._clock()
         try:
@@ -140,9 +181,29 @@ class SnapshotKeeper:
     def _forget_older(self, now_ms: int) -> None:
         snapshots = list_snapshots(self._disk, self._path)
         self._log.appender.roll(now_ms)
-        for snapshot in snapshots[2:]:
-            self._disk.remove(f"{self._path}/{snapshot.file_name}")
-        if len(snapshots) > 1:
-            self._log.delete_before(snapshots[1].end_offset)
+        starts = [self._start_at(snapshot) for snapshot in snapshots[:_ALWAYS_KEPT]]
+        starts += map(self._start_at, filter(self._has_log, snapshots[_ALWAYS_KEPT:]))
+        if not self._log.start_offset and len(snapshots) > 1:
+            starts.append(ReplayStart(None, 0, 0, self._log.size_bytes))
+        kept = [start.snapshot for start in retained(starts, self._options, self._wall.at(now_ms))]
+        for snapshot in snapshots:
+            if snapshot not in kept:
+                self._disk.remove(f"{self._path}/{snapshot.file_name}")
+        if len(kept) > 1 and kept[-1]:
+            self._log.delete_before(kept[-1].end_offset)
             self._notes += self._log.retention.apply(now_ms)
             self._log.retention.purge_deleted(now_ms)
+
+    def _start_at(self, snapshot: OffsetAndEpoch) -> ReplayStart:
+        file = f"{self._path}/{snapshot.file_name}"
+        log_bytes = sum(segment.size for segment in self._log.segments if segment.base >= snapshot.end_offset)
+        return ReplayStart(snapshot, self._disk.modified_ms(file), self._disk.file_size(file), log_bytes)
+
+    def _has_log(self, snapshot: OffsetAndEpoch) -> bool:
+        return snapshot.end_offset >= self._log.start_offset
+
+    def oldest(self) -> OffsetAndEpoch | None:
+        """Return the snapshot from which the log reaches furthest back; None if the log is whole. Raises DiskFault."""
+        if not self._log.start_offset:
+            return None
+        return min(filter(self._has_log, list_snapshots(self._disk, self._path)), default=None)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import random
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -13,7 +14,7 @@ from support.fakes.metadata import SMALL, OneNode, running, segment, snapshots
 
 from logctl.common.errors import OperationFailed
 from logctl.engine.broker.metadata.batches import ControlRecord, decode_batches, encode_batch, encode_control_batch
-from logctl.engine.broker.metadata.snapshot_policy import Options, SnapshotTask
+from logctl.engine.broker.metadata.snapshot_policy import Options, ReplayStart, SnapshotTask, retained
 from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, decode_snapshot, encode_snapshot
 from logctl.engine.controller.decision import Decision
 from logctl.engine.controller.topics import delete_topics
@@ -432,3 +433,21 @@ def test_a_transaction_of_an_earlier_leader_is_aborted(tmp_path: Path) -> None:
     assert metadata.image == before
     node.crash()
     assert node.open().image == before
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_the_history_stays_for_the_retention_within_its_bytes(seed: int) -> None:
+    chance, hour_ms = random.Random(seed), 3_600_000
+    options = Options(
+        retention_bytes=chance.choice((-1, 10**5, 10**6)), retention_ms=chance.choice((48, 168)) * hour_ms
+    )
+    starts, now_ms = [ReplayStart(None, 0, 0, 0)], 1000 * hour_ms
+    for offset in range(1, 300):
+        now_ms, written = now_ms + chance.choice((1, 1, 1, 5)) * hour_ms, chance.randrange(2000)
+        starts = [start._replace(log_bytes=start.log_bytes + written) for start in starts]
+        starts = retained([ReplayStart(OffsetAndEpoch(offset, 1), now_ms, 3000, 0), *starts], options, now_ms)
+        size_bytes = sum(start.size_bytes for start in starts) + starts[-1].log_bytes
+        assert len(starts) <= 12
+        assert size_bytes <= options.retention_bytes or options.retention_bytes < 0
+        assert now_ms - starts[-2].at_ms < options.retention_ms
+        assert now_ms - starts[-1].at_ms >= options.retention_ms or size_bytes > 0.7 * options.retention_bytes > 0

@@ -68,7 +68,7 @@ def test_records_on_a_majority_survive_the_leader() -> None:
 
 
 def test_a_returning_node_catches_up_from_a_snapshot() -> None:
-    room = InMemoryQuorum(options=Options(segment_bytes=1024, snapshot_interval_bytes=1500))
+    room = InMemoryQuorum(options=Options(segment_bytes=1024, snapshot_interval_bytes=1500, retention_bytes=0))
     leader = room.elect()
     away = next(voter for voter in room.voters if voter != leader)
     room.crash(away)
@@ -83,7 +83,7 @@ def test_a_returning_node_catches_up_from_a_snapshot() -> None:
 @pytest.mark.parametrize("partitions", [1, 2])
 def test_uncommitted_records_below_the_leaders_start_offset_are_replaced_by_a_snapshot(partitions: int) -> None:
     """With one of the two numbers of partitions an uncommitted batch ends exactly at that offset."""
-    room = InMemoryQuorum(options=Options(segment_bytes=1024, snapshot_interval_bytes=1500))
+    room = InMemoryQuorum(options=Options(segment_bytes=1024, snapshot_interval_bytes=1500, retention_bytes=0))
     former = room.elect()
     room.create_topic()
     room.isolate(former)
@@ -101,7 +101,7 @@ def test_uncommitted_records_below_the_leaders_start_offset_are_replaced_by_a_sn
 
 
 def test_a_node_that_installs_a_snapshot_loses_the_topics_deleted_meanwhile() -> None:
-    room = InMemoryQuorum(options=Options(segment_bytes=1024, snapshot_interval_bytes=1500))
+    room = InMemoryQuorum(options=Options(segment_bytes=1024, snapshot_interval_bytes=1500, retention_bytes=0))
     leader = room.elect()
     name = room.create_topic()
     away = next(voter for voter in room.voters if voter != leader)
@@ -160,7 +160,9 @@ def test_records_of_a_newer_version_are_not_followed() -> None:
 
 @pytest.mark.parametrize("seed", range(25))
 def test_acknowledged_records_survive_crashes_and_partitions(seed: int) -> None:
-    room = InMemoryQuorum(seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000))
+    room = InMemoryQuorum(
+        seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000, retention_bytes=0)
+    )
     chance = room.random
     for _ in range(40):
         happening = chance.choice(("work", "work", "work", "crash", "kill", "start", "cut", "heal", "wait"))

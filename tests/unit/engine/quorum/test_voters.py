@@ -134,7 +134,7 @@ def test_a_second_change_of_voters_is_refused_until_the_first_is_committed() -> 
 
 
 def test_sets_survive_crashes_in_the_log_and_in_snapshots() -> None:
-    room = named(1, segment_bytes=1024, snapshot_interval_bytes=1500)
+    room = named(1, segment_bytes=1024, snapshot_interval_bytes=1500, retention_bytes=0)
     room.come(2)
     room.pass_time(1_000)
     assert room.add(2) == ""
@@ -273,7 +273,9 @@ def test_voters_with_different_voter_sets_report_that_and_grant_no_votes() -> No
 
 @pytest.mark.parametrize("seed", range(12))
 def test_through_crashes_cuts_and_changes_nothing_acknowledged_is_lost(seed: int) -> None:
-    room = InMemoryQuorum(3, seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000), named=True)
+    room = InMemoryQuorum(
+        3, seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000, retention_bytes=0), named=True
+    )
     room.elect()
     for node_id in (4, 5):
         room.come(node_id)
