@@ -194,6 +194,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     20010: ("CLUSTER_ACTION:CLUSTER", ""),
     20011: ("DESCRIBE_CONFIGS:CLUSTER", "the response names only the topics that the user may describe"),
     20012: ("CLUSTER_ACTION:CLUSTER", ""),
+    20013: ("ALTER:CLUSTER", "the response shows all topics, settings and ACLs, and no secret"),
 }
 
 

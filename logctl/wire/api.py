@@ -161,6 +161,7 @@ _TABLE: Final = (
     Api(20010, "ReportLogEnds", "0", "0+"),
     Api(20011, "DescribeClients", "0", "0+"),
     Api(20012, "ReportStalledDisks", "0", "0+"),
+    Api(20013, "DescribeMetadataLog", "0", "0+"),
 )
 
 API: Final[dict[int, Api]] = {api.key: api for api in _TABLE}

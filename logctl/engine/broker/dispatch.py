@@ -114,6 +114,7 @@ SERVED: Final = (
     20009,  # DescribeShareWindows
     20011,  # DescribeClients
     20012,  # ReportStalledDisks
+    20013,  # DescribeMetadataLog
 )
 
 SERVED_BY_CONTROLLER: Final = (

@@ -381,6 +381,7 @@ CASES: Final = (
     _cluster("CLUSTER_ACTION", "ReportStalledDisks", 0),
     _cluster("DESCRIBE", "DescribeBuild", 0),
     _cluster("DESCRIBE_CONFIGS", "DescribeClients", 0),
+    _cluster("ALTER", "DescribeMetadataLog", 0),
     PermissionCase("DESCRIBE GROUP billing", GROUP, "DescribeShareWindows", 0, {"group_ids": ["billing"]}),
 )
 
