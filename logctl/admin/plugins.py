@@ -233,7 +233,7 @@ def group_prefixes() -> tuple[str, ...]:
 
 def needs_broker(command: str, *, has_topic: bool) -> bool:
     """Return whether a command, such as 'topic list', needs a broker. Others use a service, a store or local files."""
-    if command == "cluster quorum-recover":
+    if command in ("cluster quorum-recover", "cluster changes"):
         return False
     if command in ("tier list", "tier restore"):
         return has_topic

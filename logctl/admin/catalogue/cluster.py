@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
+from logctl.admin.catalogue.cluster_changes import changes as changes
 from logctl.admin.catalogue.cluster_health import health as health
 from logctl.admin.catalogue.read_registry import ItemFact, Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.changes.arguments import Argument

@@ -11,12 +11,10 @@ from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
 from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.admin.listings.period import Period
-from logctl.admin.listings.text import neutral
 from logctl.admin.listings.wording import join_names
 from logctl.admin.records.sample import Span, glance
-from logctl.admin.timeline.changes import group_filter, related_changes
+from logctl.admin.timeline.changes import group_filter, with_changes
 from logctl.admin.timeline.end_evidence import logged_commits, search_pasts
-from logctl.admin.timeline.events import GroupEvent
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.history import (
     Commits,
@@ -49,6 +47,7 @@ from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
+    from logctl.admin.past_changes.model import ClusterChange
 
 _POLLED_BYTES: Final = 12 << 20
 """The limit for the dashboard, which reads a history repeatedly."""
@@ -67,6 +66,7 @@ def group_history(
     topics: Collection[str] = (),
     max_bytes: int = _POLLED_BYTES,
     plans: Iterable[JournalledPlan] = (),
+    changes: Iterable[ClusterChange] = (),
     *,
     watches: bool = False,
 ) -> OffsetHistory:
@@ -116,7 +116,8 @@ def group_history(
         )
     if unstarted := unstarted_partitions(committed, ends):
         notes.append(f"the lag leaves out {partition_names(unstarted)} while the group had no offset there")
-    return with_remarks(_with_changes(history_of(times_ms, ends, committed, log), lag, log, plans), notes, failures)
+    history = _with_changes(history_of(times_ms, ends, committed, log), lag, log, plans, changes)
+    return with_remarks(history, notes, failures)
 
 
 def _proven_commits(
@@ -146,20 +147,19 @@ def commits_in_topics(
 
 
 def _with_changes(
-    history: OffsetHistory, lag: GroupLag, log: GroupLog | None, plans: Iterable[JournalledPlan]
+    history: OffsetHistory,
+    lag: GroupLag,
+    log: GroupLog | None,
+    plans: Iterable[JournalledPlan],
+    changes: Iterable[ClusterChange],
 ) -> OffsetHistory:
-    """Return the history with an event for each plan of its period that may affect the group."""
+    """Return the history with an event for each change of its period that may affect the group."""
     clients = {member.client_id for member in lag.group.members}
     earlier = (member for change in (log.changes if log else ()) for member in change.members)
     clients.update(member[:-_MEMBER_SUFFIX_LENGTH] for member in earlier)
     is_related = group_filter(lag.group.name, (row.topic for row in lag.partitions), clients)
     began_ms = begin_ms(log, {row[:2]: row.committed for row in lag.partitions}) if log else 0
-    changes = [
-        GroupEvent(at_ms, "changed", neutral(text))
-        for at_ms, text in related_changes(plans, is_related, began_ms)
-        if history.points[0].at_ms <= at_ms <= history.points[-1].at_ms
-    ]
-    return history._replace(events=sorted([*changes, *history.events], key=lambda event: event.at_ms))
+    return with_changes(history, plans, changes, is_related, began_ms)
 
 
 def _present_lag(

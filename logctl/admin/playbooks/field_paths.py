@@ -21,7 +21,9 @@ _LITERAL_INDEX: Final = re.compile(r"""\[[rR]?('{3}|"{3}|['"])([^'"\\]+)\1\]""")
 Types = Mapping[str, Any]
 """Name of a variable or field -> its type hint; None where the type is unknown."""
 FACT_TYPES: Final[Types] = {
-    name: fields if name in ("access", "acl_listing", "cluster", "quorum", NOW) else GenericAlias(list, fields)
+    name: fields
+    if name in ("access", "acl_listing", "cluster", "quorum", "recent_changes", NOW)
+    else GenericAlias(list, fields)
     for name, fields in FACTS.items()
 }
 

@@ -1,4 +1,4 @@
-"""The journalled changes that may explain a history."""
+"""The changes that may explain a history: the plans of the journal, and what other tools have changed."""
 
 from __future__ import annotations
 
@@ -8,11 +8,14 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.listings.text import neutral
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.common.patterns import matches
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
+    from logctl.admin.past_changes.model import ClusterChange
+    from logctl.admin.timeline.points import OffsetHistory
 
 _ONE_CLIENT: Final = re.compile(r"client-id=([\w.-]+)$")
 _ACL: Final = re.compile(r"(allow|deny) .+ ([\w-]+) on ([\w-]+) (prefix )?([\w.*-]+)(?: from \S+)?")
@@ -24,6 +27,8 @@ _CLUSTER_KINDS: Final = (
     "broker", "all", "restart", "process", "service", "engine", "security", "settings", "feature", "throttles",
 )  # fmt: skip
 _LOGIN_KINDS: Final = ("user", "token")
+_BEGINNINGS: Final = (("broker", "joined", None), ("topic", "created", None), ("feature", "changed", None))
+"""The kind, action and former value of changes that disturb no client."""
 _WHOLE_CLUSTER: Final = ""
 _ANY_CLIENT: Final = "clients"
 _NO_CLIENT: Final = "none"
@@ -124,3 +129,37 @@ def related_changes(
             at_ms = round(datetime.fromisoformat(record.at).timestamp() * 1000)
             if not (resources := affected_resources(record)) or any(applies(name, at_ms) for name in resources):
                 yield at_ms, change_text(record.description, record.state, record.login or record.by)
+
+
+def with_changes(
+    history: OffsetHistory,
+    plans: Iterable[JournalledPlan],
+    changes: Iterable[ClusterChange],
+    is_related: Callable[[str], bool],
+    begin_ms: int = 0,
+) -> OffsetHistory:
+    """Return the history with an event for each plan of its period that may affect a related resource, and for each
+    such change that no plan made. A change that is known only by an interval is dated at the interval's end."""
+    from logctl.admin.past_changes.authors import authors_of
+    from logctl.admin.past_changes.folding import folded
+    from logctl.admin.past_changes.listing import clock_text, listed_change
+    from logctl.admin.timeline.events import GroupEvent
+
+    def applies(change: ClusterChange) -> bool:
+        resource = _resource(change.kind, change.name, change.action == "created")
+        is_beginning = (change.kind, change.action, change.old) in _BEGINNINGS
+        is_earlier = change.kind in ("acl", "broker") and change.at_ms < begin_ms
+        return not (is_beginning or is_earlier) and (not resource or is_related(resource))
+
+    first_ms, last_ms, plans = history.points[0].at_ms, history.points[-1].at_ms, list(plans)
+    events = [
+        GroupEvent(at_ms, "changed", neutral(text))
+        for at_ms, text in related_changes(plans, is_related, begin_ms)
+        if first_ms <= at_ms <= last_ms
+    ]
+    recent = [one for one in changes if first_ms <= one.at_ms and one.earliest_ms <= last_ms and applies(one)]
+    unplanned = [one for one, plan in zip(recent, authors_of(recent, plans), strict=True) if plan is None]
+    for line in folded([listed_change(change, None) for change in unplanned]):
+        after = "" if line["after_ms"] is None else f", at some time after {clock_text(line['after_ms'])}"
+        events.append(GroupEvent(min(line["at_ms"], last_ms), "changed", neutral(line["summary"] + after), not after))
+    return history._replace(events=sorted([*events, *history.events], key=lambda event: event.at_ms))

@@ -46,11 +46,11 @@ class OfHistory(OfCluster):
     step_ms: int
     gaps: list[HistoryGap]
     notes: Annotated[list[str], "what the figures leave out"]
+    events: list[HistoryEvent]
 
 
 class OfGroupHistory(OfHistory):
     group: str
-    events: list[HistoryEvent]
 
 
 def lag_text(lag: int | None, is_minimum: bool) -> str:

@@ -22,17 +22,17 @@ def history_view(history: OffsetHistory, cluster_id: str | None, group: str | No
         "step_ms": history.step_ms,
         "gaps": [_gap(gap) for gap in history.gaps],
         "notes": list(history.notes),
+        "events": [
+            HistoryEvent(time=iso_time(e.at_ms), time_ms=e.at_ms, kind=e.kind, detail=e.detail) for e in history.events
+        ],
     }
     if group is None:
         subject = f"Topic {join_names(topics)}"
         view = TOPIC_HISTORY.view([_topic_point(point) for point in history.points], history.failures, **also)
     else:
         subject = f"Group {group} on {join_names(topics)}"
-        events = [
-            HistoryEvent(time=iso_time(e.at_ms), time_ms=e.at_ms, kind=e.kind, detail=e.detail) for e in history.events
-        ]
         points = [_group_point(point, history) for point in history.points]
-        view = GROUP_HISTORY.view(points, history.failures, group=group, **also, events=events)
+        view = GROUP_HISTORY.view(points, history.failures, group=group, **also)
     changes = [f"changed at {iso_time(e.at_ms)}: {e.detail}" for e in history.events if e.kind == "changed"]
     footnotes = [*changes, *remarks(history)]
     return view._replace(observed=history, footnotes=footnotes, picture=partial(picture, subject, history))

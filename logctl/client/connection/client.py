@@ -93,6 +93,8 @@ class Client:
         """Called when a request has to wait because of a quota, with the broker and the time."""
         self.expected_cluster = ExpectedCluster()
         """Holds for the connections that are opened after it is set."""
+        self.checks_cluster = True
+        """False for controllers, which answer no Metadata request; each request to them names the cluster."""
         self.find_fallback: Callable[[], Mapping[Address, ExpectedCluster]] = dict
         """Called once no bootstrap address answers; returns further addresses, each with the cluster it must serve."""
         self.fallback: dict[Address, ExpectedCluster] = {}
@@ -341,6 +343,7 @@ class Client:
             link.notice_end()
         if link is None or link.state is State.CLOSED:
             expected = [cluster for cluster in (self.fallback.get(address), self.expected_cluster) if cluster]
+            expected = expected if self.checks_cluster else []
             before, link = link, _link_class()(address, self._client_id, self._access, self._traffic, expected)
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.

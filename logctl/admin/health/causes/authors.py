@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
+    from logctl.admin.past_changes.model import ClusterChange
     from logctl.client.routing import Cluster
 
 _DAY_MS: Final = 86_400_000
@@ -67,6 +68,17 @@ def last_quota_change(
                     is_alone = len(record.document["steps"]) == len(limits) == 1
                     return QuotaChange(record, planned_ms(record), limits[limit], is_lowered, is_alone)
     return None
+
+
+def last_unplanned_change(
+    changes: Sequence[ClusterChange], plans: Sequence[JournalledPlan], quota: str, limit: str, rate: float
+) -> ClusterChange | None:
+    """Return the last change of a quota's limit, if that change set this rate and no plan made the change."""
+    from logctl.admin.past_changes.authors import authors_of
+
+    own = [change for change in changes if (change.name, change.field) == (quota, limit)]
+    is_present = bool(own) and float(own[-1].new or math.inf) == rate
+    return own[-1] if is_present and authors_of(own, plans)[-1] is None else None
 
 
 def planned_ms(record: JournalledPlan) -> int:

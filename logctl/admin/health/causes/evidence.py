@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
     from logctl.admin.lag.quotas import ReachedQuota
     from logctl.admin.lag.verdict import LagVerdict
+    from logctl.admin.past_changes.model import ClusterChange
     from logctl.common.errors import LogctlError
     from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault
@@ -191,6 +192,8 @@ class Evidence(NamedTuple):
     onsets: Mapping[str, Onset] = MappingProxyType({})
     plans: Sequence[JournalledPlan] = ()
     """The team's changes, while a quota holds a group back."""
+    quota_changes: Sequence[ClusterChange] = ()
+    """By any tool."""
     silences: Mapping[str, Silence] = MappingProxyType({})
     """Of the topics that have a limit in `limits.max_silence_ms`, and of the steady topics that have gone silent."""
     hot_keys: Mapping[tuple[str, int], HotKey] = MappingProxyType({})

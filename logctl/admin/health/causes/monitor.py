@@ -35,6 +35,7 @@ from logctl.admin.health.monitor import HealthReport
 from logctl.admin.nodes.cluster_view import ClusterView, log_dir_paths, missing
 from logctl.admin.nodes.local_node import emptied_beside, lost_majority_hint, with_processes
 from logctl.admin.nodes.reuse import Reuse
+from logctl.admin.past_changes.recent import ChangeWatch
 from logctl.admin.plugins import hooks
 from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.client.connection.link import NotOffered
@@ -82,6 +83,7 @@ class CauseMonitor:
         self._emergency_limits = EmergencyLimitReader()
         self._onsets = OnsetReader()
         self._plans = PlanReader()
+        self._changes = ChangeWatch()
         self._silence = SilenceReader([pattern for pattern, _ in self._limits.max_silence_ms])
         self._next_ends_s = -math.inf
         self._unfinished = UnfinishedWorkReader()
@@ -197,9 +199,11 @@ class CauseMonitor:
             evidence = evidence._replace(emergency_limits=limits)
         with suppress(LogctlError):
             evidence = evidence._replace(hot_keys=hot_keys(cluster, evidence.backlogs, _share_of(session.deadline)))
-        if any(backlog.quota for backlog in evidence.backlogs):
+        if is_throttled := any(backlog.quota for backlog in evidence.backlogs):
             with suppress(LogctlError, OSError):
                 evidence = evidence._replace(plans=self._plans.read(cluster))
+        changes = self._changes.quota_changes(session, view.taken_s, are_needed=is_throttled)
+        evidence = evidence._replace(quota_changes=changes)
         if session.watched and evidence.has_groups:
             onsets = self._onsets.read(cluster, evidence.backlogs, evidence.now_ms, _share_of(session.deadline))
             evidence = evidence._replace(onsets=onsets)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.health.causes.authors import last_quota_change, moment_text
+from logctl.admin.health.causes.authors import last_quota_change, last_unplanned_change, moment_text
 from logctl.admin.health.causes.backlog_wording import (
     SHOWN_PARTITIONS,
     STALL_TITLES,
@@ -33,7 +33,7 @@ from logctl.admin.lag.words import (
     STALL_ADVICE,
     hot_advice,
 )
-from logctl.admin.listings.units import duration_text, rate_count_text
+from logctl.admin.listings.units import duration_text, rate_count_text, rate_text
 from logctl.admin.listings.wording import counted
 
 if TYPE_CHECKING:
@@ -151,9 +151,18 @@ def quota_cause(evidence: Evidence, group: str, quota: ReachedQuota, effects: It
     label = "remove the quota" if subject.keys() & {"user", "client"} else "remove the default quota"
     remedies = [change_remedy(label, "quota unset", limits=[_LIMIT], **subject)]
     change = last_quota_change(evidence.plans, quota.subject.entity(), _LIMIT)
-    since_ms = None
-    if change and change.rate == quota.rate:
-        onset = evidence.onsets.get(group)
+    since_ms, onset = None, evidence.onsets.get(group)
+    other = last_unplanned_change(evidence.quota_changes, evidence.plans, str(quota.subject), _LIMIT, quota.rate)
+    if other:
+        since_ms = max(other.at_ms, onset.at_ms) if onset and other.after_ms is None else None
+        when = moment_text(other.at_ms, evidence.now_ms)
+        if other.after_ms is not None:
+            when = f"between {moment_text(other.after_ms, evidence.now_ms)[3:]} and {when[3:]}"
+        former = f"from {rate_text(float(other.old))}" if other.old else "from no limit"
+        detail = f"changed {former} {when}, not by a journalled plan: {quota}"
+        if other.old and float(other.old) > quota.rate:
+            remedies = [change_remedy("restore the former quota", "quota set", limits={_LIMIT: other.old}, **subject)]
+    elif change and change.rate == quota.rate:
         since_ms = max(change.at_ms, onset.at_ms) if onset else None
         detail = f"set by {change.record.by} {moment_text(change.at_ms, evidence.now_ms)}: {quota}"
         if change.is_alone and change.is_lowered and not change.record.undone_by:

@@ -14,6 +14,7 @@ from logctl.admin.health.causes.onsets import OnsetReader, onset_of
 from logctl.admin.journal.history import DONE, JournalledPlan, StepRecord
 from logctl.admin.lag.quotas import ReachedQuota
 from logctl.admin.listings.units import iso_time
+from logctl.admin.past_changes.model import ClusterChange
 from logctl.admin.quotas.quotas import Subject
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 from logctl.client.deadline import Deadline
@@ -100,6 +101,23 @@ def test_a_quota_holds_a_group_back_no_earlier_than_it_was_set(onset_age_ms, age
     plan = journalled("quota set", "quota", str(APP), {READS: None}, {READS: 4096})
     assert causes(backlogs=[slow], plans=[plan], onsets=onsets)[0]["since_ms"] == NOW_MS - age_ms
     assert causes(backlogs=[slow], onsets=onsets)[0]["since_ms"] is None
+
+
+@pytest.mark.parametrize(
+    ("old", "is_journalled", "command"),
+    [
+        ("65536", False, f"quota set {READS}=65536 --client app"),
+        (None, False, f"quota unset {READS} --client app"),
+        ("65536", True, "audit undo p1"),
+    ],
+)
+def test_a_quota_of_another_tool_has_its_time_and_its_former_value(old, is_journalled, command):
+    slow = backlog("falling-behind")._replace(quota=ReachedQuota(APP, 4096.0))
+    at_ms = NOW_MS - (600_000 if is_journalled else 120_000)
+    change = ClusterChange("quota", str(APP), "changed", READS, old, "4096", at_ms=at_ms)
+    plan = journalled("quota set", "quota", str(APP), {READS: 65536}, {READS: 4096})
+    [cause] = causes(backlogs=[slow], plans=[plan], quota_changes=[change], onsets={"fraud": Onset(NOW_MS - 900_000)})
+    assert (cause["since_ms"], commands(cause)[0]) == (at_ms, command)
 
 
 @pytest.mark.parametrize(("former_bytes", "origins"), [(None, ["by maria@laptop"]), ("1", [])])
