@@ -65,6 +65,37 @@ class _Written(NamedTuple):
 _Logs = Mapping[TopicPartition, _Written]
 
 
+class PastWrites(NamedTuple):
+    """The mean writes a second of the `logs` with records in the period. `spans_ms`: the time that the records cover,
+    where it may be shorter than the period. `gaps`: why a partition lacks a rate. `short_topics`: the topics whose
+    records cover only a part of the period. `undescribed`: the topics whose settings are unknown."""
+
+    byte_rates: Mapping[TopicPartition, float]
+    record_rates: Mapping[TopicPartition, float]
+    spans_ms: ByPartition
+    gaps: Mapping[TopicPartition, str]
+    short_topics: Collection[str]
+    undescribed: Collection[str]
+    logs: _Logs
+
+
+def past_writes(
+    cluster: Cluster, places: Collection[TopicPartition], sizes: ByPartition, period_ms: int, deadline: Deadline
+) -> PastWrites:
+    """Return the writes to these partitions. A rate in bytes needs the log's size. Raises LogctlError."""
+    logs, gaps = _search(cluster, places, period_ms, deadline.at_most(deadline.left_s / 2))
+    sizes = {**sizes, **_leader_sizes(cluster, logs, deadline.at_most(deadline.left_s / 4))}
+    compacted, tiered, undescribed = _storage(cluster, by_topic(logs), deadline)
+    spans_ms = _shorter_spans_ms(cluster, logs, compacted, period_ms, deadline.at_most(deadline.left_s / 3))
+    sized = {place: log for place, log in logs.items() if place in sizes}
+    record_bytes = _record_bytes(cluster, sized, sizes, compacted, tiered, deadline.at_most(deadline.left_s / 2))
+    records = {place: (log.end - log.start) * 1000 / spans_ms.get(place, period_ms) for place, log in logs.items()}
+    gaps |= dict.fromkeys(sized.keys() - record_bytes.keys(), _UNSIZED)
+    short = {topic for (topic, _), span_ms in spans_ms.items() if span_ms < 0.9 * period_ms} - compacted
+    rates = {place: records[place] * size for place, size in record_bytes.items()}
+    return PastWrites(rates, records, spans_ms, gaps, short, undescribed, logs)
+
+
 def past_traffic(
     cluster: Cluster, sizes: ByPartition, present: ByPartition, period_ms: int, deadline: Deadline
 ) -> PastTraffic:
@@ -72,27 +103,20 @@ def past_traffic(
     taken, if any; they stand in where the past is unknown."""
     places = [place for place, size in sizes.items() if size and place[0] in cluster.topic_ids]
     try:
-        logs, gaps = _search(cluster, places, period_ms, deadline.at_most(deadline.left_s / 2))
-        sizes = {**sizes, **_leader_sizes(cluster, logs, deadline.at_most(deadline.left_s / 4))}
-        compacted, tiered, undescribed = _storage(cluster, by_topic(logs), deadline)
+        rates, _, _, gaps, short, undescribed, logs = past_writes(cluster, places, sizes, period_ms, deadline)
     except LogctlError as error:
         return PastTraffic(
             present, {}, ("past rates are unknown", f"past writes and reads are left out: {error.message}")
         )
-    spans_ms = _shorter_spans_ms(cluster, logs, compacted, period_ms, deadline.at_most(deadline.left_s / 3))
-    record_bytes = _record_bytes(cluster, logs, sizes, compacted, tiered, deadline.at_most(deadline.left_s / 2))
-    writes = dict.fromkeys(sizes, 0)
-    for place, size in record_bytes.items():
-        writes[place] = round((logs[place].end - logs[place].start) * size * 1000 / spans_ms.get(place, period_ms))
-    gaps |= {place: _MISDATED for place in places if present.get(place) and place not in logs and place not in gaps}
-    gaps |= dict.fromkeys(logs.keys() - record_bytes.keys(), _UNSIZED)
+    writes = dict.fromkeys(sizes, 0) | {place: round(rate) for place, rate in rates.items()}
+    gaps = {**{place: _MISDATED for place in places if present.get(place) and place not in logs}, **gaps}
     writes |= {place: present.get(place, 0) for place in gaps}
     readers, has_all_groups = _readers(cluster, logs, deadline) if any(writes.values()) else (Counter[str](), True)
 
-    is_sampled = any(writes.values()) and not record_bytes
+    is_sampled = any(writes.values()) and not rates
     source = "the present growth of the logs" if is_sampled else f"means of the last {duration_text(period_ms)}"
     notes = [f"rates are {source}; led traffic is writes plus reads by groups"]
-    if short := {topic for (topic, _), span_ms in spans_ms.items() if span_ms < 0.9 * period_ms} - compacted:
+    if short:
         notes.append(f"the records cover only a part of that time for {_named(short)}")
     method_notes = tuple(notes)
     for reason in sorted({*gaps.values()}):
