@@ -16,6 +16,7 @@ between the offset and the end, there is nothing to read there.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Mapping
 from threading import Lock
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -47,22 +48,27 @@ _sampled_lock: Final = Lock()
 
 
 class Span(NamedTuple):
-    """What to look at: at most `limit` records of [offset, end)."""
+    """What to look at: at most `limit` records of [offset, end). `max_bytes` limits both the fetched bytes and the
+    uncompressed records, but the first batch is always fetched, and the first record kept."""
 
     offset: int
     end: int
     limit: int = 1
+    max_bytes: int = sys.maxsize
 
 
 class SampledRecords(NamedTuple):
     """The records found, and how far was looked: everything below `reached` is among them or no record to read.
     `transactional`: a batch of a transaction, or a marker, was among the batches. `record_bytes`: the mean stored
-    size of a record in the last batch."""
+    size of a record in the last batch. `fetched_bytes`: what the brokers sent. `is_cut`: a limit of the span ended
+    the sample, so there may be further records below `reached`."""
 
     records: tuple[Record, ...]
     reached: int
     transactional: bool = False
     record_bytes: int = 0
+    fetched_bytes: int = 0
+    is_cut: bool = False
 
 
 class SampledPartitions(NamedTuple):
@@ -72,38 +78,59 @@ class SampledPartitions(NamedTuple):
     failures: dict[TopicPartition, LogctlError]
 
 
-class _Open:
-    __slots__ = ("bytes", "reached", "record_bytes", "records", "span", "transactional")
+class _Budget:
+    """The bytes that all spans together may still fetch, and hold as uncompressed records."""
 
-    def __init__(self, span: Span) -> None:
-        self.span = span
+    def __init__(self, max_bytes: int = sys.maxsize) -> None:
+        self.to_fetch = self.to_hold = max_bytes
+
+
+class _Open:
+    def __init__(self, span: Span, budget: _Budget) -> None:
+        self.span, self.budget = span, budget
         self.records: list[Record] = []
         self.reached = span.offset
-        self.bytes = _ONE_RECORD_BYTES if span.limit == 1 else _FIRST_BYTES
-        self.record_bytes = 0
+        self.bytes = min(span.max_bytes, _ONE_RECORD_BYTES if span.limit == 1 else _FIRST_BYTES)
+        self.record_bytes = self.fetched = self.held = self.largest = 0
         self.transactional = False
 
     @property
     def done(self) -> bool:
-        return len(self.records) >= self.span.limit or self.reached >= self.span.end
+        return self.is_full or self.reached >= self.span.end
+
+    @property
+    def is_full(self) -> bool:
+        return len(self.records) >= self.span.limit or self.held >= self.span.max_bytes
+
+    @property
+    def is_spent(self) -> bool:
+        """Whether the budget is used up, or another batch like the largest so far would exceed the span's bytes."""
+        is_over = min(self.budget.to_fetch, self.budget.to_hold) <= 0
+        return is_over or (self.largest > 0 and self.fetched + self.largest > self.span.max_bytes)
 
     def result(self) -> SampledRecords:
-        return SampledRecords(
-            tuple(self.records[: self.span.limit]), self.reached, self.transactional, self.record_bytes
-        )
+        records = tuple(self.records[: self.span.limit])
+        return SampledRecords(records, self.reached, self.transactional, self.record_bytes, self.fetched, self.is_full)
 
 
 def glance(
-    cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline, *, single_rounds: int = 0
+    cluster: Cluster,
+    wanted: Mapping[TopicPartition, Span],
+    deadline: Deadline,
+    *,
+    single_rounds: int = 0,
+    max_bytes: int = sys.maxsize,
 ) -> SampledPartitions:
     """Look at every span; leaders must be known to `cluster`, those that moved are found again. `single_rounds`: at
-    most this many rounds fetch a single batch from each leader."""
-    pending = {place: _Open(span) for place, span in wanted.items()}
+    most this many rounds fetch a single batch from each leader. After `max_bytes` in all, the samples end where they
+    are."""
+    budget = _Budget(max_bytes)
+    pending = {place: _Open(span, budget) for place, span in wanted.items()}
     seen = SampledPartitions({}, {})
     trouble: dict[TopicPartition, LogctlError] = {}
     patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
     while True:
-        for place in [place for place, sample in pending.items() if sample.done]:
+        for place in [place for place, sample in pending.items() if sample.done or sample.is_spent]:
             seen.found[place] = pending.pop(place).result()
         if not pending or deadline.expired:
             break
@@ -137,7 +164,7 @@ def first_batches(
 ) -> dict[TopicPartition, SampledRecords]:
     """Return the samples that the first batch completes, or the second, since the first may be a transaction marker.
     Each leader returns at most one batch above `max_bytes`. A failure is neither retried nor reported."""
-    pending = {place: _Open(span) for place, span in wanted.items()}
+    pending = {place: _Open(span, _Budget()) for place, span in wanted.items()}
     for _ in range(2):
         cursors = [
             FetchCursor(at, sample.reached, max_bytes=max_bytes) for at, sample in pending.items() if not sample.done
@@ -195,7 +222,12 @@ def _round(
 def _read(sample: _Open, answer: PartitionData) -> None:
     before = sample.reached
     stable = answer.last_stable_offset if answer.last_stable_offset >= 0 else answer.high_watermark
+    sample.fetched += len(answer.records or b"")
+    sample.budget.to_fetch -= len(answer.records or b"")
+    if sample.budget.to_hold <= 0:
+        return
     for batch, header, is_read in batches_read(answer, check_batch):
+        sample.largest = max(sample.largest, header.length)
         sample.transactional |= header.is_transactional
         if is_read:
             _add_records(sample, batch, header)
@@ -207,14 +239,24 @@ def _read(sample: _Open, answer: PartitionData) -> None:
         sample.reached = sample.span.end
     if sample.reached == before or sample.bytes < _FIRST_BYTES:
         sample.bytes = min(_MOST_BYTES, sample.bytes * _GROWTH)
+    sample.bytes = max(1, min(sample.bytes, sample.span.max_bytes - sample.fetched))
 
 
 def _add_records(sample: _Open, batch: memoryview, header: BatchHeader) -> None:
     for record in unchecked_records(batch, header):
         if sample.reached <= record.offset < sample.span.end:
             sample.records.append(record)
-        if record.offset >= sample.span.end or len(sample.records) >= sample.span.limit:
+            size = record_size(record)
+            sample.held += size
+            sample.budget.to_hold -= size
+        if record.offset >= sample.span.end or sample.is_full:
             return
+
+
+def record_size(record: Record) -> int:
+    """Return the uncompressed bytes of a record's key, value and headers."""
+    headers = sum(len(name) + len(value or b"") for name, value in record.headers)
+    return len(record.key or b"") + len(record.value or b"") + headers
 
 
 def _no_records(place: TopicPartition) -> OperationFailed:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
@@ -20,13 +19,13 @@ def hot_keys(cluster: Cluster, backlogs: Iterable[Backlog], deadline: Deadline) 
     hot = [entry for backlog in backlogs for entry, verdict in backlog.partitions if verdict.hot_share][:_PARTITIONS]
     if not hot:
         return {}
-    from logctl.admin.records.sample import Span, glance
+    from logctl.admin.records.key_sample import SampleLimits, hottest_keys, sample_records
 
-    spans = {row[:2]: Span(max(row.aged_offset, row.end - _RECORDS), row.end, _RECORDS) for row in hot if row.end}
-    found = {}
-    for place, sample in glance(cluster, spans, deadline).found.items():
-        for key, count in Counter(record.key for record in sample.records).most_common(1):
-            if key is not None and 2 * count > len(sample.records):
-                offset = next(record.offset for record in sample.records if record.key == key)
-                found[place] = HotKey(offset, count / len(sample.records))
-    return found
+    ranges = {row[:2]: range(max(row.aged_offset, row.end - _RECORDS), row.end) for row in hot if row.end}
+    sample = sample_records(cluster, ranges, SampleLimits(_RECORDS * _PARTITIONS, slices=1), deadline)
+    return {
+        one.place: HotKey(key.example.offset, key.share)
+        for one in sample.slices
+        for key in hottest_keys([one], 1)
+        if key.share > 0.5
+    }
