@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.move_arguments import (
@@ -13,7 +14,8 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.topics.partition_listing import LISTED, ListedPartition, is_meant, items_of
+from logctl.admin.topics.partition_listing import LISTED, USAGE_COLUMNS, ListedPartition, is_meant, items_of
+from logctl.common.advice import Command
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -61,11 +63,11 @@ def _isr_facts(row: ListedPartition) -> IsrFacts:
 
 @read(
     LISTED,
-    example="--under-replicated --offline",
+    example="--under-replicated --offline\norders --sort -in",
     watch=Repeat(),
     fact=[
         SnapshotFact("partitions", PartitionFacts, ("topics",), _partition_facts),
-        RowsFact("isrs", IsrFacts, _isr_facts),
+        RowsFact("isrs", IsrFacts, _isr_facts, arguments={"usage": False}),
     ],
 )
 def list_(
@@ -84,16 +86,33 @@ def list_(
     no_preferred_leader: Annotated[bool, Argument("List only partitions not led by their preferred replica.")] = False,
     leader: Annotated[int | None, Argument("List only partitions that this broker leads.", "BROKER")] = None,
     exclude_internal: ExcludeInternal = False,
+    usage: Annotated[
+        bool | None,
+        Argument(
+            "Show each partition's size and write rate. Default: unless faults are selected; in a table, only on a "
+            "terminal and with headers.",
+            option="--usage/--no-usage",
+        ),
+    ] = None,
+    since: Annotated[str | None, Argument("Show the mean write rates since this time. Default: 1h.", "TIME")] = None,
 ) -> View:
-    """List partitions with their leaders, replicas and faults.
+    """List partitions with their leaders, replicas, sizes, write rates and faults.
 
     With several fault filters, a partition is listed if it matches any of them. Topics may be shell patterns
     ('order*'). Replaces kafka-topics --describe with its filters.
+
+    Details:
+    SIZE is the log on the leader's disk. The rates come from the records' timestamps, so records with old timestamps
+    do not count.
     """
+    from logctl.admin.catalogue.topic_traffic import period_ms_since, with_partition_usage
     from logctl.admin.partitions.dashed_names import partition_words
     from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.topics import TopicSelection, list_partitions
 
+    if since is not None and usage is False:
+        raise UsageError("--since cannot be combined with --no-usage")
+    period_ms = period_ms_since(since or "1h")
     meant = parse_places([*partition_words(session, partitions), *topic])
     selection = TopicSelection(tuple(meant), internal=not exclude_internal)
     flags = {
@@ -115,7 +134,14 @@ def list_(
         and (not wanted or not wanted.isdisjoint(item["faults"]))
         and (leader is None or item["leader"] == leader)
     ]
-    return LISTED.view(items, found.failures, cluster_id=found.cluster_id)
+    view = LISTED.view(items, found.failures, cluster_id=found.cluster_id)
+    is_asked_for = bool(usage or since)
+    measured = partial(with_partition_usage, session, period_ms, is_asked_for)
+    if is_asked_for or (usage is None and session.shows_details and not wanted):
+        return measured(view)
+    view = view._replace(related=lambda: (Command("partition list --usage").line, USAGE_COLUMNS))
+    # A table in a pipe gets the columns when an option names one of them.
+    return view._replace(overview=measured) if usage is None and not session.shows_details else view
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, Literal, TypedDict
 
 from logctl.admin.catalogue.read_registry import BY_TOPIC, Repeat, RowsFact, read
-from logctl.admin.catalogue.topic_arguments import PartitionNumbers, PartitionPatterns, TopicRegex
+from logctl.admin.catalogue.topic_arguments import DataFormat, PartitionNumbers, PartitionPatterns, TopicRegex
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -19,9 +19,6 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.offsets import LogOffsets
     from logctl.client.positions import TopicPartition
-
-
-FilterFormat = Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"]
 
 
 class PartitionOffsets(TypedDict):
@@ -206,8 +203,8 @@ def copy(
         str | None, Argument("Decode values for the filters with this schema.", "FILE[:MESSAGE]")
     ] = None,
     key_schema_file: Annotated[str | None, Argument("As --schema-file, for keys.", "FILE[:MESSAGE]")] = None,
-    key_format: Annotated[FilterFormat | None, Argument("The format in which the filters read keys.")] = None,
-    value_format: Annotated[FilterFormat | None, Argument("The format in which the filters read values.")] = None,
+    key_format: Annotated[DataFormat | None, Argument("The format in which the filters read keys.")] = None,
+    value_format: Annotated[DataFormat | None, Argument("The format in which the filters read values.")] = None,
     skip_unreadable: Annotated[
         bool, Argument("Leave out and count the records that the filters cannot examine, instead of stopping.")
     ] = False,

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 from logctl.admin.catalogue.history_arguments import Since, Step, Until
 from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, Places, ThrottleOrDefault
 from logctl.admin.catalogue.read_registry import Poll, Repeat, read
 from logctl.admin.catalogue.topic_arguments import (
+    DataFormat,
     ExcludeInternal,
     MatchingTopics,
     NewPartitions,
@@ -19,6 +20,7 @@ from logctl.admin.catalogue.topic_arguments import (
 )
 from logctl.admin.catalogue.topic_facts import (
     ACTIVITY_FACT,
+    GROWTH_FACT,
     TOPICS_FACT,
     USAGE_FACT,
 )
@@ -40,6 +42,7 @@ from logctl.admin.topics.listing import (
     size_headline,
     sized,
 )
+from logctl.admin.topics.stats_listing import STATS, hidden_partitions_note
 from logctl.admin.topics.usage_listing import FEW_TOPICS
 from logctl.common.advice import Command
 from logctl.common.durations import parse_duration_s
@@ -139,16 +142,22 @@ def describe(
     usage: Annotated[
         bool | None,
         Argument(
-            "Show each topic's size, records, last write, retention and readers. "
+            "Show each topic's size, records, last write, retention, readers, writers, and who may read and write. "
             f"Default: for up to {FEW_TOPICS} topics, unless partitions are selected; "
             "in a table, only on a terminal and with headers.",
             option="--usage/--no-usage",
         ),
     ] = None,
 ) -> View:
-    """Show topics with their owner, size, last write, readers, settings, and every partition's leader and replicas.
+    """Show topics with their owner, size, readers, writers, access, settings, and each partition's leader and replicas.
 
     Replaces kafka-topics --describe, and selects partitions by the same rules.
+
+    Details:
+    Readers are groups. Writers are the idempotent and transactional producers that the leaders remember, by default
+    for a day; logctl's nodes also name the user, client id and host of each writer of the last five minutes. Who may
+    read and write follows from the topic's ACLs, as in `logctl acl explain`. A member of a group also needs a right on
+    the group, and a transactional producer on its id.
     """
     from logctl.admin.catalogue.topic_views import descriptions
     from logctl.admin.partitions import partitions
@@ -163,7 +172,7 @@ def describe(
     return descriptions(session, meant, {name for name, wanted in flags.items() if wanted}, with_overrides, usage)
 
 
-@read(SIZED, example="--sort -size", watch=Repeat())
+@read(SIZED, example="--sort -size\n--by prefix", watch=Repeat(), fact=GROWTH_FACT)
 def size(
     session: Session,
     topics: TopicPatterns = (),
@@ -171,6 +180,17 @@ def size(
     regex: TopicRegex = None,
     exclude_internal: ExcludeInternal = False,
     by_broker: Annotated[bool, Argument("Show the size of each topic on each broker.")] = False,
+    by: Annotated[
+        Literal["prefix", "owner"] | None,
+        Argument("Add up topics, partitions, sizes and write rates by the prefix of the name, or by the owner."),
+    ] = None,
+    prefixes: Annotated[
+        tuple[str, ...], Argument("Add up the topics by these prefixes; the longest match counts.", "NAME,...")
+    ] = (),
+    depth: Annotated[int | None, Argument("The number of parts of a name that make its prefix. Default: 1.")] = None,
+    since: Annotated[
+        str | None, Argument("Show the mean write rates since this time. Default with --by: 1d.", "TIME")
+    ] = None,
 ) -> Poll:
     """Show the size of topics, and the disk space that all their replicas use.
 
@@ -179,25 +199,80 @@ def size(
 
     Details:
     For tiered topics, SIZE and ON-DISK are the local part, REMOTE is in remote storage, and TOTAL counts each record
-    once. With --watch, IN has the bytes written a second, from the second round on.
+    once. With --watch, IN has the bytes written a second, from the second round on. With --since or --by, IN is a mean
+    that comes from the records' timestamps.
+
+    A prefix is the name up to its first dot, or in a name without dots up to its first hyphen or underscore. An owner
+    is that of the applied state file which declares the topic. The last row has the topics without a prefix or owner.
     """
+    from logctl.admin.catalogue.topic_traffic import period_ms_since, sums_view, topic_rates
     from logctl.admin.topics.byte_rates import WriteMeter, local_starts
+    from logctl.admin.topics.size_sums import Grouping
     from logctl.admin.topics.sizes import topic_sizes
 
     selection, meter = _selection(topics, regex, exclude_internal), WriteMeter()
+    grouping = Grouping.of(by, prefixes, depth)
+    if by_broker and (grouping or since):
+        raise UsageError("--by-broker cannot be combined with --by, --prefixes, --depth or --since")
+    period_ms = period_ms_since(since or "1d") if since or grouping else None
 
     def look(now: Session) -> View:
         found = topic_sizes(now.cluster, selection, now.deadline)
         has_tiers = any(topic.tier for topic in found.topics)
-        rates = meter.add(found.sample, partial(local_starts, now.cluster, now.deadline, has_tiers)).by_topic
+        if period_ms:
+            rates, _, notes = topic_rates(now, found, period_ms)
+        else:
+            notes = []
+            rates = meter.add(found.sample, partial(local_starts, now.cluster, now.deadline, has_tiers)).by_topic
         items = [sized(topic, rates.get(topic.name)) for topic in found.topics]
         view = SIZED.view(items, found.failures, cluster_id=found.cluster_id)._replace(related=_usage_columns)
         if by_broker:
             return view._replace(columns=BY_BROKER, nested=Nested("brokers", "TOPIC", size_headline, OF_TOPIC))
-        added = (*(REMOTE_SIZES if has_tiers else ()), *((BYTES_IN,) if rates else ()))
-        return view._replace(columns=(*SIZED.columns, *added)) if added else view
+        added = (*(REMOTE_SIZES if has_tiers else ()), *((BYTES_IN,) if rates or period_ms else ()))
+        view = view._replace(columns=(*SIZED.columns, *added)) if added else view
+        view = view._replace(extra={**view.extra, "notes": notes}, footnotes=notes) if notes else view
+        return sums_view(now, view, grouping, rates) if grouping else view
 
     return look
+
+
+@read(STATS, example="orders\norders --since 7d --decode-key")
+def stats(
+    session: Session,
+    topic: Annotated[str, Argument("The topic's name.", "TOPIC")],
+    *,
+    since: Annotated[
+        str | None,
+        Argument("Examine the records since this time. Default: 1h, or all records if none is so recent.", "TIME"),
+    ] = None,
+    max_messages: Annotated[int, Argument("Sample at most this number of records.", "N", aliases=("-n",))] = 10_000,
+    max_bytes: Annotated[str, Argument("End the sample at this size, fetched or uncompressed.", "SIZE")] = "32MiB",
+    decode_key: Annotated[bool, Argument("Decode keys by their schema ids, as `record consume` does.")] = False,
+    key_schema_file: Annotated[str | None, Argument("Decode keys with this schema.", "FILE[:MESSAGE]")] = None,
+    key_format: Annotated[DataFormat | None, Argument("The format in which keys are read.")] = None,
+) -> View:
+    """Show a topic's skew across partitions, its hottest keys, its share of tombstones and its record sizes.
+
+    The skew comes from offsets. The other figures are estimates from a sample of committed records, which needs the
+    right to read the topic. The masks and formats of the context apply to the keys.
+
+    Details:
+    The sample consists of about 40 slices of consecutive records, spread over the partitions in proportion to their
+    records. A key that occurs in few slices may be a short burst. A record's size is that of its key, value and headers
+    without compression. Brokers send whole batches, so the last request can exceed --max-bytes by a batch per leader.
+    """
+    from logctl.admin.catalogue.topic_traffic import period_ms_since
+    from logctl.admin.copying.arguments import copy_decoding
+    from logctl.admin.records.reading import DecodingChoice
+    from logctl.admin.topics.stats import sample_limits, topic_stats
+
+    decoding = copy_decoding({"key": (key_format, decode_key, key_schema_file)})
+    choice = DecodingChoice(**decoding) if decoding else DecodingChoice()
+    period_ms = None if since is None else period_ms_since(since)
+    item, failures, denial = topic_stats(session, topic, period_ms, sample_limits(max_messages, max_bytes), choice)
+    return STATS.view([item], failures, cluster_id=session.cluster.cluster_id)._replace(
+        footnotes=[*item["notes"], *hidden_partitions_note(item)], reported_errors={topic: denial} if denial else {}
+    )
 
 
 @read(TOPIC_HISTORY, example="orders\norders --since 7d --step 1h -o csv")

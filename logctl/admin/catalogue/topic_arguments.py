@@ -37,3 +37,4 @@ StartGroups = Annotated[
         "The topic's groups that start at offset 0 in new partitions. Default: all; empty: those without members."
     ),
 ]
+DataFormat = Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"]

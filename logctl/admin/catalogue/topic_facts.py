@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from logctl.admin.catalogue.read_registry import BY_TOPIC, RowsFact, SnapshotFact
+from logctl.admin.catalogue.read_registry import BY_TOPIC, RowsFact, SessionFact, SnapshotFact
 from logctl.admin.topics.listing import (
     ListedTopic,
 )
@@ -91,3 +91,23 @@ def _activity_facts(session: Session, topics: list[TopicUsageFacts]) -> list[Top
 
 
 ACTIVITY_FACT = USAGE_FACT._replace(name="topic_activity", fields=TopicActivityFacts, completed=_activity_facts)
+
+
+class TopicGrowthFacts(TypedDict):
+    name: str
+    internal: bool
+    size_bytes: Annotated[int | None, "size of one copy of the topic's records, local or remote; null: unknown"]
+    disk_bytes: Annotated[int | None, "disk space of all replicas; null if a replica was not reported"]
+    written_bytes_per_day: Annotated[
+        int | None, "mean bytes written a day, for one copy and before retention deletes any; null: unknown"
+    ]
+    period_ms: Annotated[int, "the time of which that is the mean: 7 days, or less if the records cover less"]
+
+
+def _growth_facts(session: Session) -> list[TopicGrowthFacts]:
+    from logctl.admin.catalogue.topic_traffic import topic_growth
+
+    return topic_growth(session)
+
+
+GROWTH_FACT = SessionFact("topic_growth", TopicGrowthFacts, _growth_facts)

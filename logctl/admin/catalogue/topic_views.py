@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
-from typing import Final
+from typing import TYPE_CHECKING, Final, TypedDict
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.closing_marker import marker_of
@@ -14,6 +14,7 @@ from logctl.admin.journal.team_topics import discover_ahead
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import join_names
+from logctl.admin.topics.client_listing import TopicAccess, TopicWriters
 from logctl.admin.topics.listing import (
     DESCRIBED,
     DescribedTopic,
@@ -23,10 +24,21 @@ from logctl.admin.topics.listing import (
 )
 from logctl.admin.topics.topics import FoundTopics, TopicSelection, pages
 from logctl.admin.topics.usage_listing import FEW_TOPICS, USAGE_COLUMNS, TopicUsage
+from logctl.client.deadline import Deadline
 from logctl.client.reading import one_reading, together
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 
+if TYPE_CHECKING:
+    from logctl.admin.catalogue.topic_access import TopicAcls
+
 _USAGE_TIMEOUT_S: Final = 5.0
+
+
+class _TopicDetails(TypedDict):
+    usage: TopicUsage
+    writers: TopicWriters
+    access: TopicAccess
 
 
 def with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None, watch_s: float) -> View:
@@ -68,14 +80,16 @@ def descriptions(
     following = pages(session.cluster, meant, session.deadline)
     failures: dict[str, LogctlError] = {}
 
-    def usage_of(page: FoundTopics) -> Mapping[str, TopicUsage]:
+    acls: TopicAcls | None = None
+
+    def usage_of(page: FoundTopics) -> Mapping[str, _TopicDetails]:
         """What was not asked for may stay unknown: it neither fails the command nor delays it for long."""
-        if not (usage or (usage is None and page is first and len(first.topics) <= FEW_TOPICS)):
+        nonlocal acls
+        if not page.topics or not (usage or (usage is None and page is first and len(first.topics) <= FEW_TOPICS)):
             return {}
-        from logctl.admin.topics.topic_usage import topic_usage
 
         deadline = session.deadline if usage else session.deadline.at_most(_USAGE_TIMEOUT_S)
-        by_topic, missing = topic_usage(session.cluster, page.topics, deadline)
+        by_topic, missing, acls = _details(session.cluster, page.topics, acls, deadline)
         failures.update(missing if usage else {})
         return by_topic
 
@@ -99,7 +113,7 @@ def descriptions(
                 if chosen.partitions or not faults:
                     _warn_if_closed(session, topic)
                     item = described(chosen, topic, page, owners)
-                    yield {**item, "usage": by_topic[topic.name]} if by_topic else item
+                    yield {**item, **by_topic[topic.name]} if by_topic else item
 
     view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
     if owners.error:
@@ -110,6 +124,29 @@ def descriptions(
         columns = (*view.nested.columns, *USAGE_COLUMNS)
         view = view._replace(nested=view.nested._replace(columns=columns, always_details=True))
     return view._replace(columns=with_moves(view.columns)) if first.moving else view
+
+
+def _details(
+    cluster: Cluster, topics: Sequence[Topic], acls: TopicAcls | None, deadline: Deadline
+) -> tuple[dict[str, _TopicDetails], dict[str, LogctlError], TopicAcls]:
+    """Return the details of each topic, why some usage is missing, and the ACLs, which are read unless given."""
+    from logctl.admin.catalogue.topic_access import read_topic_acls
+    from logctl.admin.topics.topic_usage import topic_usage
+    from logctl.admin.topics.writing_clients import writers_of
+
+    share = deadline.at_most(deadline.left_s * 2 / 3)
+    with one_reading(cluster):
+        known, writers, found = together(
+            cluster,
+            lambda: acls or read_topic_acls(cluster, share),
+            lambda: writers_of(cluster, topics, share),
+            lambda: topic_usage(cluster, topics, deadline),
+        )
+    usage, failures = found
+    details = {
+        name: _TopicDetails(usage=usage[name], writers=writers[name], access=known.access(name)) for name in usage
+    }
+    return details, failures, known
 
 
 def _warn_if_closed(session: Session, topic: Topic) -> None:

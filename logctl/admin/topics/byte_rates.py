@@ -63,7 +63,7 @@ class WriteMeter:
         span_s = _MIN_INTERVAL_S if self._taken_s is None else sample.taken_s - self._taken_s
         if sample.log_dirs is self._log_dirs or span_s < _MIN_INTERVAL_S:
             return self.rates
-        before, self._sizes = self._sizes, _leader_sizes(sample)
+        before, self._sizes = self._sizes, sizes_on_leaders(sample)
         self._log_dirs, self._taken_s = sample.log_dirs, sample.taken_s
         growth = {
             partition: size_bytes - before[partition][1]
@@ -124,7 +124,7 @@ def _rates(growth: Mapping[TopicPartition, int], span_s: float) -> dict[TopicPar
     return {partition: grown / span_s for partition, grown in growth.items() if grown >= 0}
 
 
-def _leader_sizes(sample: LogSample) -> dict[TopicPartition, tuple[tuple[int, str], int]]:
+def sizes_on_leaders(sample: LogSample) -> dict[TopicPartition, tuple[tuple[int, str], int]]:
     """Return the broker, the directory and the size of each leader's replica."""
     leaders = {
         (name, entry.number): entry.leader for name, topic in sample.topics.items() for entry in topic.partitions

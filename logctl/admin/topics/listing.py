@@ -10,6 +10,7 @@ from logctl.admin.listings.columns import DETAIL, LEADER, Column, count, plain, 
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.listings.units import count_text, rate_text, size_text
+from logctl.admin.topics.client_listing import WithClients, client_lines
 from logctl.admin.topics.usage_listing import TopicUsage, usage_lines
 from logctl.common.advice import Command
 
@@ -60,7 +61,7 @@ class OfDescribedTopics(OfCluster, total=False):
     owners_error: Annotated[str, "why the owners could not be read; otherwise absent"]
 
 
-class DescribedTopic(WithUsage, TopicOwner):
+class DescribedTopic(WithUsage, WithClients, TopicOwner):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
     internal: Annotated[bool, "whether the topic is internal, such as __consumer_offsets"]
@@ -134,11 +135,21 @@ class RemoteSize(TypedDict, total=False):
 
 
 class WriteRate(TypedDict, total=False):
-    bytes_in_per_s: Annotated[int, "bytes written to the topic a second; only with --watch, where known"]
+    bytes_in_per_s: Annotated[int, "bytes written to the topic a second; with --watch, --since or --by, where known"]
 
 
-class SizedTopic(RemoteSize, WriteRate):
-    name: str
+class OfTopicSum(TypedDict, total=False):
+    topics: Annotated[int, "with --by: number of topics that the row adds up"]
+    unassigned: Annotated[bool, "with --by: whether this is the row of the topics without a prefix or an owner"]
+    rate_complete: Annotated[bool, "with --by: whether the write rate of each of the row's topics is known"]
+
+
+class OfMeasured(OfCluster, total=False):
+    notes: Annotated[list[str], "how the write rates were measured, and which figures are missing"]
+
+
+class SizedTopic(RemoteSize, WriteRate, OfTopicSum):
+    name: Annotated[str, "the topic's name; with --by, the prefix or the owner"]
     partitions: int
     leader_size_bytes: Annotated[int | None, "size of the topic's leader replicas; null if a leader's size is unknown"]
     size_bytes: Annotated[int, "disk space used by all reported replicas of the topic"]
@@ -169,7 +180,7 @@ SIZED = Listing(
             is_minimum=lambda topic: not topic["complete"],
         ),
     ),
-    also=OfCluster,
+    also=OfMeasured,
 )
 
 
@@ -334,4 +345,5 @@ def _headline(item: Mapping[str, Any]) -> str:
 
 
 def _usage_text(item: Mapping[str, Any]) -> str:
-    return "".join(f"{neutral(line)}\n" for line in usage_lines(item["usage"])) if "usage" in item else ""
+    lines = [*usage_lines(item["usage"]), *client_lines(item)] if "usage" in item else []
+    return "".join(f"{neutral(line)}\n" for line in lines)

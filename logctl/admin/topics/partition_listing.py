@@ -6,15 +6,22 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.cells import joined
-from logctl.admin.listings.columns import LEADER, USEFUL, Column, plain
-from logctl.admin.listings.listing import Listing, OfCluster
+from logctl.admin.listings.columns import LEADER, USEFUL, Column, frequency, plain, rate, size
+from logctl.admin.listings.listing import Listing
+from logctl.admin.topics.listing import OfMeasured
 
 if TYPE_CHECKING:
     from logctl.admin.partitions.partitions import ObservedPartition
     from logctl.admin.topics.topics import FoundTopics
 
 
-class ListedPartition(TypedDict):
+class PartitionUsage(TypedDict, total=False):
+    size_bytes: Annotated[int | None, "size of the log on its leader's disk; null: not reported; absent: not read"]
+    bytes_in_per_s: Annotated[float | None, "mean of the bytes written a second; null: unknown; absent: not read"]
+    records_in_per_s: Annotated[float | None, "mean of the offsets added a second; null: unknown; absent: not read"]
+
+
+class ListedPartition(PartitionUsage):
     name: Annotated[str, "TOPIC:PARTITION"]
     topic: str
     partition: int
@@ -46,7 +53,13 @@ LISTED = Listing(
         Column("REMOVING", lambda entry: joined(entry["removing"]), wide=True),
         plain("EPOCH", "leader_epoch", number=True, wide=True),
     ),
-    also=OfCluster,
+    also=OfMeasured,
+)
+
+USAGE_COLUMNS: Final = (
+    size("SIZE", "size_bytes"),
+    rate("IN", "bytes_in_per_s"),
+    frequency("RECORDS-IN", "records_in_per_s", spare=USEFUL),
 )
 
 

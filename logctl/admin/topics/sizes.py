@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
+from collections.abc import Collection
 from itertools import chain, groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
@@ -23,6 +24,7 @@ from logctl.admin.topics.tier_status import TopicTier, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.client.admin.log_dirs import Directories, describe_log_dirs
 from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, Unreachable
@@ -82,6 +84,27 @@ def topic_sizes(cluster: Cluster, selection: TopicSelection, deadline: Deadline)
         sizes = [size._replace(tier=status.topics.get(size.name)) for size in sizes]
         failures = {**status.failures, **failures}
     return Sizes(sizes, failures, selected.cluster_id, sample)
+
+
+def partition_sizes(
+    cluster: Cluster, places: Collection[TopicPartition], deadline: Deadline
+) -> tuple[dict[TopicPartition, int], list[str]]:
+    """Return the size of each partition's log on its leader, and a sentence for each reason why sizes are missing."""
+    led = cluster.by_leader(places)
+    if not (leaders := led.keys() & cluster.brokers):
+        return {}, []
+    asked = by_topic(places) if len(places) < _ASK_FOR_ALL_FROM else None
+    try:
+        directories = describe_log_dirs(cluster, deadline, leaders, asked)
+    except LogctlError as error:
+        return {}, [f"sizes are unknown: {error.message}"]
+    leader_of = {place: broker for broker, own in led.items() for place in own}
+    sizes = {
+        (replica.topic, replica.partition): replica.size_bytes
+        for directory, replica in directories.replicas()
+        if leader_of.get((replica.topic, replica.partition)) == directory.broker and not replica.is_future
+    }
+    return sizes, [f"sizes are missing: {error.message}" for error in directories.failures.values()]
 
 
 def _absent(topics: list[Topic], directories: Directories) -> dict[str, LogctlError]:

@@ -124,7 +124,7 @@ def _readers(
     counts = {topic.name: len(topic.partitions) for topic in topics}
     found = topic_readers(cluster, list(counts), deadline, without_markers=True)
     by_topic = {
-        topic: [_reading_group(reader, counts[topic]) for reader in readers if reader.partitions]
+        topic: [_reading_group(reader, topic, counts[topic]) for reader in readers if reader.partitions]
         for topic, readers in found.by_topic.items()
     }
     resting = [(topic, reader) for topic, readers in by_topic.items() for reader in readers if not reader["running"]]
@@ -135,12 +135,14 @@ def _readers(
     return by_topic, found.failures
 
 
-def _reading_group(reader: TopicReader, partition_count: int) -> ReadingGroup:
+def _reading_group(reader: TopicReader, topic: str, partition_count: int) -> ReadingGroup:
+    hosts = {member.host.lstrip("/") for member in reader.group.members if (member.assignment or {}).get(topic)}
     unread = count_unread(reader.partitions)
     return {
         "group": reader.group.name,
         "running": reader.is_running,
         "members": reader.members,
+        "hosts": sorted(hosts),
         "lag": GroupLag(reader.group, reader.partitions).total,
         "records_without_offset": unread.without_offset,
         "unreported_partitions": unread.unreported,

@@ -23,6 +23,7 @@ class ReadingGroup(TypedDict):
     group: str
     running: Annotated[bool, "whether the group has a member that reads the topic, or that may be about to"]
     members: Annotated[int, "number of the group's members that are assigned partitions of the topic"]
+    hosts: Annotated[list[str], "the hosts of those members"]
     lag: Annotated[int | None, "the group's lag in the topic; null: unknown"]
     records_without_offset: Annotated[int, "records in partitions where the group has no offset; `lag` omits them"]
     unreported_partitions: Annotated[int, "number of partitions whose end is unknown; `lag` omits them"]
@@ -50,15 +51,16 @@ def last_write_text(usage: Mapping[str, Any]) -> str:
     """Return '3 d ago', 'never' or 'unknown'. Earlier recordings of the dashboard lack the fields."""
     if usage.get("last_write_ms") is None:
         return "unknown" if usage.get("last_write_doubt", True) else "never"
-    return _ago(usage["last_write_ms"])
+    return ago_text(usage["last_write_ms"])
 
 
 def memberless_text(last_commit_ms: int | None) -> str:
     """Describe a group without members. It need not be idle: consumers that assign their partitions are no members."""
-    return "no members" + ("" if last_commit_ms is None else f", last commit {_ago(last_commit_ms)}")
+    return "no members" + ("" if last_commit_ms is None else f", last commit {ago_text(last_commit_ms)}")
 
 
-def _ago(at_ms: int) -> str:
+def ago_text(at_ms: int) -> str:
+    """Return '3 d ago'."""
     return f"{duration_text(max(0, time.time() * 1000 - at_ms))} ago"
 
 
@@ -135,6 +137,8 @@ def usage_lines(usage: Mapping[str, Any]) -> list[str]:
 
 def _reader_line(reader: ReadingGroup) -> str:
     state = counted(reader["members"], "member") if reader["members"] else "running"
+    if hosts := reader.get("hosts"):
+        state += f" on {join_names(hosts, 2)}"
     if not reader["running"]:
         state = memberless_text(reader.get("last_commit_ms"))
     omitted = reader.get("records_without_offset", 0), reader.get("unreported_partitions", 0)

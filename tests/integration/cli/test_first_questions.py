@@ -103,7 +103,7 @@ def test_a_topic_names_its_readers_with_their_lag_in_that_topic(logctl, topic):
     [reader] = usage["readers"]
     assert reader.pop("last_commit_ms") >= usage["last_write_ms"]
     assert reader.pop("records_without_offset") == reader.pop("unreported_partitions") == 0
-    assert reader == {"group": topic, "running": False, "members": 0, "lag": 4, "at_end": False}
+    assert reader == {"group": topic, "running": False, "members": 0, "hosts": [], "lag": 4, "at_end": False}
     assert "no members, last commit" in logctl("topic", "describe", topic, "--usage").out
     assert "no members, last commit" in logctl("topic", "delete", topic, "--dry-run").out
 

@@ -49,6 +49,7 @@ def command(tmp_path_factory):
         ("topic describe orders -o csv", 5, "orders"),
         ("topic describe orders --usage", 12, "billing"),
         ("topic describe orders -o json", 12, "billing"),
+        ("partition list orders -o json", 14, "bytes_in_per_s"),
         ("group lag billing", 10, "184"),
         ("cluster health -o json", 12, "184 records unread, the oldest"),
     ],
