@@ -159,7 +159,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "compact run|start|now|force": "compact trigger",
     "compact list|describe": "compact status",
     "compaction": "compact",
-    "topic analyze": _use("topic describe TOPIC", "dash topics"),
+    "topic analyze": _use("topic stats TOPIC"),
     "topic create|alter -p": "--partitions",
     "topic create|alter -r|--replicas": "--replication-factor",
     "topic create|alter -c|--topic-config": "--config",

@@ -70,6 +70,14 @@ OF_TIERED_TOPICS = {".remote_bytes", ".remote_only_records", ".total_bytes"}
 """Their columns are added where a listed topic is tiered."""
 OF_WATCHED_TOPICS = {".bytes_in_per_s"}
 """Its column is added once --watch has measured a rate."""
+OF_TOPIC_SUMS = {".topics", ".unassigned", ".rate_complete"}
+"""--by has the column TOPICS, names the unassigned row, and marks a partial rate."""
+OF_USED_TOPICS = {".writers", ".access"}
+"""Lists of lists, which a table shows as lines above the partitions."""
+OF_USED_PARTITIONS = {".size_bytes", ".bytes_in_per_s", ".records_in_per_s"}
+"""Their columns are added with --usage."""
+OF_SAMPLES = {".sample", ".notes"}
+"""The rows are partitions, with the sample's main figures and its hottest key."""
 OF_PLANNED_MOVES = {
     ".moves.replicas_before", ".moves.replicas_after", ".notes", ".brokers.disk_share_before",
     ".brokers.disk_share_after",
@@ -87,7 +95,11 @@ ELSEWHERE = {
     "mirror list": OF_ACCOUNTS,
     "mirror ls": OF_ACCOUNTS,
     "tier status": OF_TIERED_PARTITIONS,
-    "topic size": OF_TIERED_TOPICS | OF_WATCHED_TOPICS,
+    "topic size": OF_TIERED_TOPICS | OF_WATCHED_TOPICS | OF_TOPIC_SUMS,
+    "topic describe": OF_USED_TOPICS,
+    "topic stats": OF_SAMPLES,
+    "partition list": OF_USED_PARTITIONS,
+    "partition ls": OF_USED_PARTITIONS,
     "reassign plan": OF_PLANNED_MOVES,
     "reassign show": OF_PLANNED_MOVES,
 }
