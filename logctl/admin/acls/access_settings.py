@@ -58,7 +58,11 @@ def _doubt(cluster: Cluster, authorizer: str | None, deadline: Deadline) -> str:
 
 def enabled_mechanisms(cluster: Cluster, deadline: Deadline) -> list[str] | None:
     """Return the SASL mechanisms that are enabled for any listener; None when the broker does not show them."""
-    settings = _broker_settings(cluster, deadline, None) or {}
+    return mechanisms_in(_broker_settings(cluster, deadline, None) or {})
+
+
+def mechanisms_in(settings: Mapping[str, str | None]) -> list[str] | None:
+    """Do the same as `enabled_mechanisms` with a broker's settings."""
     lists = [value for name, value in settings.items() if name.endswith("sasl.enabled.mechanisms")]
     if not lists or None in lists:
         return None

@@ -64,7 +64,7 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
     if not (added or removed) or description_of(session.cluster, session.deadline).fact(Trait.ACLS).obstacle:
         return
-    present, settings, is_hidden = _read_acls(session, added)
+    present, settings, is_hidden = read_acls(session, added)
     operator = _operator(session)
     transition = AclTransition(present, added, removed, settings)
     changes = transition.changes()
@@ -94,7 +94,7 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 def check_access(plan: Plan, session: Session) -> Iterator[Remains]:
     """Yield the access that is still not as the grant or the revocation requested."""
-    present, settings, _ = _read_acls(session, planned_rules(plan, "acl.grant"))
+    present, settings, _ = read_acls(session, planned_rules(plan, "acl.grant"))
     kept = _kept_access(plan, present, settings, _operator(session))
     yield from (Remains(entry) for entry in kept if entry.severity is Severity.WARNING)
 
@@ -117,7 +117,7 @@ def _kept_access(
     return [entry._replace(kind=ACLS_OVERLAP) if entry.refuses else entry for entry in kept]
 
 
-def _read_acls(session: Session, added: Sequence[Rule]) -> tuple[list[Rule], AuthorizerSettings, bool]:
+def read_acls(session: Session, added: Sequence[Rule]) -> tuple[list[Rule], AuthorizerSettings, bool]:
     """Return all ACLs, the authorizer's settings, and whether the brokers hide their super users."""
     present = list_rules(session.cluster, Filter(), session.deadline)
     settings = read_settings(session.cluster, session.deadline)

@@ -269,6 +269,11 @@ def acl_command(verb: str, rule: Rule, operations: Sequence[str] = (), *, with_h
     name the host `*` too, without which a revocation takes the ACLs of all hosts."""
     from logctl.admin.changes.registry import find
 
+    return find("acl", verb).advised(acl_arguments(rule, operations, with_host=with_host)).line
+
+
+def acl_arguments(rule: Rule, operations: Sequence[str] = (), *, with_host: bool = False) -> dict[str, Any]:
+    """Return the arguments of that command by name."""
     deny = "deny_" if rule.permission == "deny" else ""
     arguments: dict[str, Any] = {f"{deny}principal": [rule.principal], "operation": [*operations] or [rule.operation]}
     if with_host or rule.host != ANYWHERE:
@@ -280,4 +285,4 @@ def acl_command(verb: str, rule: Rule, operations: Sequence[str] = (), *, with_h
         arguments[_ARGUMENTS[rule.resource_type]] = [rule.resource_name]
     if rule.pattern_type != "literal":
         arguments["pattern"] = rule.pattern_type
-    return find("acl", verb).advised(arguments).line
+    return arguments

@@ -156,24 +156,27 @@ def oversized_batches(
     rule = f"Apache Kafka delivers no batch above {size_text(allowed)}, which is {window_s} s of this quota"
     if blocked := sorted(topic for topic in topics if largest.get(topic, 0) > allowed):
         size_bytes = max(largest[topic] for topic in blocked)
+        rate = _rate_for_batch(size_bytes, window_s)
         yield warning(
             "quota-below-batch",
             f"consumers of {join_names(blocked)} stop at a batch of {size_text(size_bytes)}: {rule}",
-            f"to let them read: {_command_for_batch(subject, size_bytes, window_s)}",
+            f"to let them read: {_set_command(subject, {CONSUME_RATE: rate})}",
             entity=str(subject),
             topics=blocked,
             batch_bytes=size_bytes,
+            needed_rate=rate,
         )
     elif allowed < _USUAL_BATCH_MAX_BYTES:
-        command = _command_for_batch(subject, _USUAL_BATCH_MAX_BYTES, window_s)
+        rate = _rate_for_batch(_USUAL_BATCH_MAX_BYTES, window_s)
+        command = _set_command(subject, {CONSUME_RATE: rate})
         advice = f"to allow batches of {size_text(_USUAL_BATCH_MAX_BYTES)}: {command}"
-        yield warning("quota-batch-limit", f"{rule}; a consumer stops at such a batch", advice, entity=str(subject))
+        message = f"{rule}; a consumer stops at such a batch"
+        yield warning("quota-batch-limit", message, advice, entity=str(subject), needed_rate=rate)
 
 
-def _command_for_batch(subject: Subject, batch_bytes: int, window_s: int) -> str:
-    """Return the command that sets the lowest rate at which such a batch is delivered."""
-    rate = math.ceil(1.1 * batch_bytes / window_s / 1024) * 1024  # the response's other fields count too
-    return _set_command(subject, {CONSUME_RATE: rate})
+def _rate_for_batch(batch_bytes: int, window_s: int) -> int:
+    """Return the lowest rate at which such a batch is delivered."""
+    return math.ceil(1.1 * batch_bytes / window_s / 1024) * 1024  # the response's other fields count too
 
 
 def _set_command(subject: Subject, limits: Mapping[str, float]) -> str:
