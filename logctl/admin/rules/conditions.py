@@ -1,4 +1,4 @@
-"""Judges the change of a topic by a condition.
+"""Judges a topic, or the change of a topic, by a condition.
 
 A topic that met the condition, or did not exist, must meet it afterwards. A topic that broke the condition before is
 judged by each clause of `a && b`: the clause must hold afterwards, or read only values that stay, or read a number that
@@ -8,7 +8,8 @@ moves towards a value for which the clause holds. So an old topic can be repaire
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import product, repeat
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.config_values import as_integer
@@ -85,10 +86,43 @@ class TopicCondition(NamedTuple):
         open_parts = (part for part, result in ((self.when, is_selected), (self.require, is_met)) if result is None)
         return "", sorted({name for part in open_parts if part for name in _missing(part, topic)})
 
+    @property
+    def settings(self) -> list[str] | None:
+        """The settings that the condition reads; None if it may read any."""
+        names = [name for part in (self.require, self.when) if part for name in _missing(part, _SAMPLE)]
+        return None if "configs" in names else names
+
+    def offenders(self, topics: Sequence[TopicValues]) -> tuple[list[TopicValues], list[TopicValues]]:
+        """Judge existing topics. Returns those that break the condition, and those for which it cannot be evaluated.
+        Raises UsageError for a condition that no topic can be judged by."""
+        for part in filter(None, (self.when, self.require)):
+            check_rule_types(part)
+        selections = list(zip(topics, _truths(self.when, topics) if self.when else repeat(True), strict=False))
+        selected = [topic for topic, is_selected in selections if is_selected]
+        results = list(zip(selected, _truths(self.require, selected), strict=True))
+        undecided = [topic for topic, truth in (*selections, *results) if truth is None]
+        return [topic for topic, is_met in results if is_met is False], undecided
+
+    def mending(self, broken: Sequence[TopicValues]) -> tuple[str, str] | None:
+        """Return a setting or 'replication_factor', and one value that is the smallest change with which each of these
+        topics meets the condition. Only the values in the condition, and the numbers next to them, are tried."""
+        tokens = [token.strip("'\"") for token in _TOKEN.findall(self.require.text)]
+        values = [str(int(token) + step) for token in tokens if token.isdecimal() for step in (0, -1, 1)]
+        values += re.findall(r"""==\s*['"]([^'"]+)['"]""", self.require.text)
+        names = [name for name in _inputs(self.require.text, {}) if name not in ("name", "internal", "partitions")]
+        for name, value in product(names, values):
+            changed = ({**topic, name: _as_input(name, value)} for topic in broken)
+            if all(_truths(self.require, changed)) and not any(_truths(self.require, _nearer(broken, name, value))):
+                return name, value
+        return None
+
+    def required_values(self, topic: TopicValues) -> dict[str, str]:
+        """Return each value of the topic that `require` reads, as words by its name."""
+        names = (name for name in _inputs(self.require.text, {}) if name in topic.keys() - {"name"})
+        return {name: _value_text(name, topic[name]) for name in names}
+
     def _values_text(self, after: TopicValues) -> str:
-        shown = [
-            _value_text(name, after[name]) for name in _inputs(self.require.text, {}) if name in after.keys() - {"name"}
-        ]
+        shown = self.required_values(after).values()
         return f"would have {', '.join(shown)}" if shown else "is not allowed"
 
     def _is_broken(self, topic: TopicValues) -> bool:
@@ -135,6 +169,35 @@ def _holds(condition: Expression, topic: TopicValues) -> bool:
     fields = {name: topic[name] for name in _SAMPLE if name in topic}
     fields |= {field: _typed(field, configs[name]) for field, name in _SETTING_FIELDS.items() if name in configs}
     return condition.truth({"topic": {"tiered": False, **fields, "configs": configs}})
+
+
+def _truths(condition: Expression, topics: Iterable[TopicValues]) -> Iterator[bool | None]:
+    """Yield whether the condition holds for each topic; None where it cannot be evaluated. Topics with the same inputs
+    share one evaluation. Raises CelNotInstalled."""
+    names = None if "configs" in _missing(condition, _SAMPLE) else _inputs(condition.text, {})
+    known: dict[tuple[tuple[str, Any], ...], bool | None] = {}
+    for topic in topics:
+        inputs = tuple((name, topic[name]) for name in (topic if names is None else names) if name in topic)
+        if inputs not in known:
+            try:
+                known[inputs] = _holds(condition, dict(inputs))
+            except CelNotInstalled:
+                raise
+            except LogctlError:
+                known[inputs] = None
+        yield known[inputs]
+
+
+def _as_input(name: str, text: str) -> object:
+    return as_integer(text) if name in _SAMPLE else text
+
+
+def _nearer(topics: Iterable[TopicValues], name: str, value: str) -> Iterator[TopicValues]:
+    """Yield each topic with the number that is one step from `value` towards its present number."""
+    number = as_integer(value)
+    for topic in topics:
+        if number is not None and (present := magnitude(topic.get(name))) is not None:
+            yield {**topic, name: _as_input(name, str(number + (1 if present > number else -1)))}
 
 
 def _holds_as_declared(condition: Expression, topic: TopicValues) -> bool | None:

@@ -28,16 +28,11 @@ Judge = Callable[["SiteRules"], Iterable[str]]
 
 def rules_check(session: Session, plan: Plan, judge: Judge) -> RulesCheck:
     """Check the plan against the rules as they are now, and warn of overridden rules."""
-    broken: list[str] = []
-    for source, path in rules_files(session, plan.cluster_id).items():
-        from logctl.admin.rules.rules_file import read_rules
-
-        try:
-            rules = read_rules(path)
-        except UsageError as error:
-            message = f"the rules of {source} cannot be used: {error.message}"
-            return RulesCheck(fault=UsageError(message, error.hint))
-        broken += judge(rules)
+    try:
+        local = local_rules(session, plan.cluster_id)
+    except UsageError as error:
+        return RulesCheck(fault=error)
+    broken = [sentence for rules in local for sentence in judge(rules)]
     if plan.services and not session.cluster.cluster_id:
         _ask_named_cluster(session)
     if plan.cluster_id or session.cluster.cluster_id:
@@ -46,6 +41,19 @@ def rules_check(session: Session, plan: Plan, judge: Judge) -> RulesCheck:
     if checked.broken and checked.override:
         session.cluster.warn_operator(f"overriding the rules: {broken_rules_text(checked.broken)}")
     return checked
+
+
+def local_rules(session: Session, cluster_id: str | None) -> list[SiteRules]:
+    """Return the rules of the files that apply to the cluster. Raises UsageError for a file that cannot be used."""
+    found = []
+    for source, path in rules_files(session, cluster_id).items():
+        from logctl.admin.rules.rules_file import read_rules
+
+        try:
+            found.append(read_rules(path))
+        except UsageError as error:
+            raise UsageError(f"the rules of {source} cannot be used: {error.message}", error.hint) from None
+    return found
 
 
 def _client_hint(plan: Plan) -> str:
