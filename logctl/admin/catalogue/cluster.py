@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.cluster_changes import changes as changes
 from logctl.admin.catalogue.cluster_health import health as health
+from logctl.admin.catalogue.cluster_review import review as review
 from logctl.admin.catalogue.read_registry import ItemFact, Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change

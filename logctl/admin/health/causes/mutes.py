@@ -1,4 +1,4 @@
-"""Mutes: causes that the operator has set aside for a time.
+"""Mutes: causes of health and findings of a review that the operator has set aside for a time.
 
 A mute applies to the output, to --fail-on and to notifications. Verdicts and the gates of changes ignore mutes.
 """
@@ -29,7 +29,7 @@ class Mute(NamedTuple):
     extent: int = 1
     reason: str = ""
 
-    def covers(self, cause: Cause) -> bool:
+    def covers(self, cause: Mapping[str, Any]) -> bool:
         return LEVELS.index(cause["severity"]) >= LEVELS.index(self.severity) and cause["extent"] <= self.extent
 
 
@@ -40,10 +40,10 @@ def mute_of(cause: Mapping[str, Any], until_ms: int) -> Mute:
     return Mute(cause["name"], until_ms, "warning" if is_group_note else cause["severity"], cause["extent"])
 
 
-def mutes_for(wanted: str, causes: Sequence[Cause], until_ms: int) -> list[Mute]:
-    """Return mutes for the causes with this name or subject. A full name need not be among the causes, and neither
-    need a group: its faults that take several samples to see are then muted."""
-    if matching := [cause for cause in causes if wanted in (cause["name"], cause["subject"])]:
+def mutes_for(wanted: str, causes: Sequence[Mapping[str, Any]], until_ms: int) -> list[Mute]:
+    """Return mutes for the causes with this name, subject or kind. The full name of a cause of health need not be among
+    the causes, and neither need a group: its faults that take several samples to see are then muted."""
+    if matching := [cause for cause in causes if wanted in (cause["name"], cause["subject"], cause["kind"])]:
         return [mute_of(cause, until_ms) for cause in matching]
     kind, _, subject = wanted.partition(" ")
     if kind == "group" and subject:
