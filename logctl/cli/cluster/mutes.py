@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Final, TypedDict
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 import typer
 
@@ -66,29 +67,29 @@ def mute_command(
     ] = None,
     form: options.Output = Format.TABLE,
 ) -> None:
-    """Mute a cause of `cluster health` and the dashboard for a time.
+    """Mute a cause of `cluster health` and the dashboard, or a finding of `cluster review`, for a time.
 
     A muted cause is still counted, and is shown again if it becomes worse. Verdict and exit code do not change.
     On a shared cluster the mute holds for the team, and otherwise on this machine.
 
     Details:
+    A finding of the review is named in full, or by its check.
     With -o, the new mutes are printed as by `logctl cluster mutes`.
 
     \b
     Example:
       logctl cluster mute 'group-stopped group nightly' --for 30d --reason 'runs once a day'
     """
-    from logctl.admin.catalogue.read_registry import find_read
     from logctl.admin.groups.groups import group_names, unknown_group
     from logctl.admin.health.causes.mutes import mute_duration_ms, mutes_at, mutes_for
 
     if up_to is not None and up_to not in LEVELS:
         raise UsageError(f"--up-to {up_to}: expected info, warning or critical")
     duration_ms = mute_duration_ms(duration)
-    [health] = find_read("cluster health").poller({})(session).items
-    mutes = mutes_for(cause, health["causes"], now_ms() + duration_ms)
+    causes = _reported(session, cause)
+    mutes = mutes_for(cause, causes, now_ms() + duration_ms)
     mutes = [mute._replace(reason=reason, severity=up_to or mute.severity) for mute in mutes]
-    reported = {entry["name"] for entry in health["causes"]}
+    reported = {entry["name"] for entry in causes}
     if mutes[0].name.startswith("group-") and mutes[0].name not in reported:
         group, groups = mutes[0].name.split(" ", 2)[2], group_names(session.cluster, session.renewed().deadline)
         if group not in groups and cause.startswith("group "):
@@ -102,9 +103,21 @@ def mute_command(
             remark = scope_remark(items[0]) + ("" if mute.name in reported else "; this cause is not reported now")
             output.write(neutral(f"muted '{mute.name}' for {duration}, up to severity {mute.severity}{remark}") + "\n")
     else:
-        output.show(MUTES.view(items, cluster_id=health["name"]), form)
+        output.show(MUTES.view(items, cluster_id=session.cluster.cluster_id), form)
     if cause.startswith("group ") and not any(mute.name.startswith("group-losing-records ") for mute in mutes):
         session.front_end.note("a loss of the group's records is still shown; the key Z mutes it in the dashboard")
+
+
+def _reported(session: Session, wanted: str) -> Sequence[Mapping[str, Any]]:
+    """Return the findings of the review's check that is the first word, or else the causes of health."""
+    from logctl.admin.catalogue.read_registry import find_read
+    from logctl.admin.review.checks import CHECKS
+
+    if (check := wanted.partition(" ")[0]) in CHECKS:
+        findings = find_read("cluster review").poller({"checks": [check]})(session).items
+        return [found for found in findings if not found["unchecked"]]
+    [health] = find_read("cluster health").poller({})(session).items
+    return list(health["causes"])
 
 
 @cluster_command
