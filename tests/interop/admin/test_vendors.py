@@ -29,6 +29,7 @@ HOSTED = "confluent-cloud msk-serverless event-hubs warpstream"
 DAILY = {
     "cluster info": "",
     "cluster clients": "",
+    "cluster review": "",
     "node list": "",
     "topic list": "",
     "topic list --idle 30d": "",

@@ -91,6 +91,7 @@ OF_CLIENTS = {".traffic", ".quotas"}
 ELSEWHERE = {
     "cluster clients": OF_CLIENTS,
     "cluster health": {".observed_since_ms"},
+    "cluster review": {".fields", ".remedies"},
     "group lag": OF_PARTITIONS | {".lost_records", ".never_committed_count", ".quota"},
     "mirror list": OF_ACCOUNTS,
     "mirror ls": OF_ACCOUNTS,
