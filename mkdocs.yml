@@ -93,6 +93,7 @@ nav:
           - reference/journal.md
           - reference/dashboard.md
           - reference/health.md
+          - reference/review.md
           - reference/notifications.md
           - reference/lag.md
           - reference/history.md
