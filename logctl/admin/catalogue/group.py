@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.group_facts import (
@@ -357,8 +358,8 @@ def history(
     right to read __consumer_offsets. Times are in UTC.
     """
     from logctl.admin.groups.group_history import group_history
-    from logctl.admin.journal.cluster_plans import readable_plans
     from logctl.admin.listings.period import parse_period
+    from logctl.admin.past_changes.history_events import with_changes
     from logctl.admin.timeline.views import history_view
     from logctl.common.amounts import size_bytes
 
@@ -372,7 +373,7 @@ def history(
         session.deadline,
         topic,
         int(limit),
-        readable_plans(session.cluster),
+        partial(with_changes, session),
         watches=True,
     )
     return history_view(past, session.cluster.cluster_id, group)

@@ -284,18 +284,21 @@ def history(
     until: Until = None,
     step: Step = None,
 ) -> View:
-    """Show how many records a second were written to a topic over time.
+    """Show how many records a second were written to a topic over time, with the changes of the topic.
 
     A terminal gets a chart; a pipe and -o wide get a table. The figures come from the records' timestamps, so nothing
     has to run beforehand. What the cluster no longer knows is a gap with its reason. Times are in UTC.
     """
     from logctl.admin.groups.group_history import commits_in_topics
     from logctl.admin.listings.period import parse_period
+    from logctl.admin.past_changes.history_events import with_changes
+    from logctl.admin.timeline.changes import resource_filter
     from logctl.admin.timeline.history import topic_history
     from logctl.admin.timeline.views import history_view
 
     period = parse_period(since, until, step)
     past = topic_history(session.cluster, [topic], period, session.deadline, commits_in_topics)
+    past = with_changes(session, past, resource_filter({f"topic {topic}"}))
     return history_view(past, session.cluster.cluster_id)
 
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
@@ -13,7 +13,7 @@ from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.admin.listings.period import Period
 from logctl.admin.listings.wording import join_names
 from logctl.admin.records.sample import Span, glance
-from logctl.admin.timeline.changes import group_filter, with_changes
+from logctl.admin.timeline.changes import group_filter
 from logctl.admin.timeline.end_evidence import logged_commits, search_pasts
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.history import (
@@ -45,10 +45,6 @@ from logctl.client.routing import Cluster
 from logctl.common.advice import Command
 from logctl.common.errors import LogctlError, NotFound
 
-if TYPE_CHECKING:
-    from logctl.admin.journal.history import JournalledPlan
-    from logctl.admin.past_changes.model import ClusterChange
-
 _POLLED_BYTES: Final = 12 << 20
 """The limit for the dashboard, which reads a history repeatedly."""
 _MEMBER_SUFFIX_LENGTH: Final = 37
@@ -65,13 +61,13 @@ def group_history(
     deadline: Deadline,
     topics: Collection[str] = (),
     max_bytes: int = _POLLED_BYTES,
-    plans: Iterable[JournalledPlan] = (),
-    changes: Iterable[ClusterChange] = (),
+    add_changes: Callable[[OffsetHistory, Callable[[str], bool], int], OffsetHistory] | None = None,
     *,
     watches: bool = False,
 ) -> OffsetHistory:
     """Return a group's lag, writes, reads and events, in all its present topics or in `topics`. `max_bytes` limits what
-    is read of the offsets topic. `watches`: wait briefly for writes to idle topics.
+    is read of the offsets topic. `add_changes` also gets a test of whether a resource concerns the group, and the time
+    of the group's beginning. `watches`: wait briefly for writes to idle topics.
 
     Raises NotFound if there is no such group, or the group reads no such topic.
     """
@@ -116,7 +112,9 @@ def group_history(
         )
     if unstarted := unstarted_partitions(committed, ends):
         notes.append(f"the lag leaves out {partition_names(unstarted)} while the group had no offset there")
-    history = _with_changes(history_of(times_ms, ends, committed, log), lag, log, plans, changes)
+    history = history_of(times_ms, ends, committed, log)
+    if add_changes:
+        history = add_changes(history, _concerns(lag, log), begin_ms(log, present) if log else 0)
     return with_remarks(history, notes, failures)
 
 
@@ -146,20 +144,12 @@ def commits_in_topics(
     return commits
 
 
-def _with_changes(
-    history: OffsetHistory,
-    lag: GroupLag,
-    log: GroupLog | None,
-    plans: Iterable[JournalledPlan],
-    changes: Iterable[ClusterChange],
-) -> OffsetHistory:
-    """Return the history with an event for each change of its period that may affect the group."""
+def _concerns(lag: GroupLag, log: GroupLog | None) -> Callable[[str], bool]:
+    """Return a test of whether a resource concerns the group, with its present and earlier members."""
     clients = {member.client_id for member in lag.group.members}
     earlier = (member for change in (log.changes if log else ()) for member in change.members)
     clients.update(member[:-_MEMBER_SUFFIX_LENGTH] for member in earlier)
-    is_related = group_filter(lag.group.name, (row.topic for row in lag.partitions), clients)
-    began_ms = begin_ms(log, {row[:2]: row.committed for row in lag.partitions}) if log else 0
-    return with_changes(history, plans, changes, is_related, began_ms)
+    return group_filter(lag.group.name, (row.topic for row in lag.partitions), clients)
 
 
 def _present_lag(

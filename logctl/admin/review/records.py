@@ -42,7 +42,7 @@ def skewed_partitions(facts: ReviewFacts) -> Iterator[ReviewFinding]:
             f"{names[0]}:{number} {sizes}" + (f"; also {join_names(names[1:], 2)}" if names[1:] else ""),
             "a frequent key fills one partition, and limits its consumer; only the producers can choose other keys",
             names,
-            [read_remedy("show the partitions", ["partition", "list", *positional(names[0])])],
+            [read_remedy("show the hottest keys", ["topic", "stats", *positional(names[0])])],
             largest=skewed,
         )
 

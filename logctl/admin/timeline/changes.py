@@ -1,4 +1,4 @@
-"""The changes that may explain a history: the plans of the journal, and what other tools have changed."""
+"""The journalled changes that may explain a history."""
 
 from __future__ import annotations
 
@@ -8,14 +8,11 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.listings.text import neutral
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.common.patterns import matches
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
-    from logctl.admin.past_changes.model import ClusterChange
-    from logctl.admin.timeline.points import OffsetHistory
 
 _ONE_CLIENT: Final = re.compile(r"client-id=([\w.-]+)$")
 _ACL: Final = re.compile(r"(allow|deny) .+ ([\w-]+) on ([\w-]+) (prefix )?([\w.*-]+)(?: from \S+)?")
@@ -27,8 +24,6 @@ _CLUSTER_KINDS: Final = (
     "broker", "all", "restart", "process", "service", "engine", "security", "settings", "feature", "throttles",
 )  # fmt: skip
 _LOGIN_KINDS: Final = ("user", "token")
-_BEGINNINGS: Final = (("broker", "joined", None), ("topic", "created", None), ("feature", "changed", None))
-"""The kind, action and former value of changes that disturb no client."""
 _WHOLE_CLUSTER: Final = ""
 _ANY_CLIENT: Final = "clients"
 _NO_CLIENT: Final = "none"
@@ -63,10 +58,11 @@ def _resources(kind: str, name: str, before: Mapping[str, Any] | None) -> list[s
     journal. Its commits in the offsets topic do not concern every group."""
     if kind == "transaction" and before and "topics" in before:
         return [f"topic {topic}" for topic in before["topics"] if topic != OFFSETS_TOPIC]
-    return [_resource(kind, name, before is None)]
+    return [resource_of(kind, name, before is None)]
 
 
-def _resource(kind: str, name: str, is_new: bool) -> str:
+def resource_of(kind: str, name: str, is_new: bool) -> str:
+    """Return what the change of a resource affects; '' for the whole cluster."""
     if kind == "quota" and (client := _ONE_CLIENT.search(name)):
         return f"client {client[1]}"
     if kind == "acl" and (acl := _ACL.fullmatch(name)):
@@ -129,37 +125,3 @@ def related_changes(
             at_ms = round(datetime.fromisoformat(record.at).timestamp() * 1000)
             if not (resources := affected_resources(record)) or any(applies(name, at_ms) for name in resources):
                 yield at_ms, change_text(record.description, record.state, record.login or record.by)
-
-
-def with_changes(
-    history: OffsetHistory,
-    plans: Iterable[JournalledPlan],
-    changes: Iterable[ClusterChange],
-    is_related: Callable[[str], bool],
-    begin_ms: int = 0,
-) -> OffsetHistory:
-    """Return the history with an event for each plan of its period that may affect a related resource, and for each
-    such change that no plan made. A change that is known only by an interval is dated at the interval's end."""
-    from logctl.admin.past_changes.authors import authors_of
-    from logctl.admin.past_changes.folding import folded
-    from logctl.admin.past_changes.listing import clock_text, listed_change
-    from logctl.admin.timeline.events import GroupEvent
-
-    def applies(change: ClusterChange) -> bool:
-        resource = _resource(change.kind, change.name, change.action == "created")
-        is_beginning = (change.kind, change.action, change.old) in _BEGINNINGS
-        is_earlier = change.kind in ("acl", "broker") and change.at_ms < begin_ms
-        return not (is_beginning or is_earlier) and (not resource or is_related(resource))
-
-    first_ms, last_ms, plans = history.points[0].at_ms, history.points[-1].at_ms, list(plans)
-    events = [
-        GroupEvent(at_ms, "changed", neutral(text))
-        for at_ms, text in related_changes(plans, is_related, begin_ms)
-        if first_ms <= at_ms <= last_ms
-    ]
-    recent = [one for one in changes if first_ms <= one.at_ms and one.earliest_ms <= last_ms and applies(one)]
-    unplanned = [one for one, plan in zip(recent, authors_of(recent, plans), strict=True) if plan is None]
-    for line in folded([listed_change(change, None) for change in unplanned]):
-        after = "" if line["after_ms"] is None else f", at some time after {clock_text(line['after_ms'])}"
-        events.append(GroupEvent(min(line["at_ms"], last_ms), "changed", neutral(line["summary"] + after), not after))
-    return history._replace(events=sorted([*events, *history.events], key=lambda event: event.at_ms))
