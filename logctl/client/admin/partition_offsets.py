@@ -269,13 +269,13 @@ class OffsetsAndTimestamps(NamedTuple):
 def spots_at(
     cluster: Cluster,
     places: Iterable[TopicPartition],
-    timestamp: int,
+    timestamp: int | Mapping[TopicPartition, int],
     committed: bool,
     deadline: Deadline,
     *,
     may_be_slow: bool = False,
 ) -> OffsetsAndTimestamps:
-    """Look up each partition's offset at a timestamp, which may be a special timestamp such as LATEST.
+    """Look up each partition's offset at a common or its own timestamp, which may be a special one such as LATEST.
 
     A partition whose leader has moved is retried for a few seconds. A broker has as long to answer, or with
     `may_be_slow` until the deadline, as searches in remote storage need.
@@ -287,7 +287,7 @@ def spots_at(
         retriable: dict[TopicPartition, LogctlError] = {}
         grouped = cluster.by_leader(left)
         retriable.update({place: leaderless([place]) for place in grouped.pop(-1, [])})
-        asked = dict.fromkeys(left, timestamp)
+        asked = timestamp if isinstance(timestamp, Mapping) else dict.fromkeys(left, timestamp)
         requests = {node: offsets_request(led, asked, committed, deadline) for node, led in grouped.items()}
         gathered = cluster.scatter(requests, deadline if may_be_slow else patience)
         for node, error in gathered.missing.items():
