@@ -64,6 +64,17 @@ def by_file_system(log_dirs: Iterable[BrokerLogDir], brokers: Brokers) -> list[l
     return _grouped(log_dirs, brokers, _share_a_volume)
 
 
+def by_volume(log_dirs: Collection[BrokerLogDir], brokers: Brokers) -> list[list[BrokerLogDir]]:
+    """Group the working directories by volume. Unlike in `by_file_system`, a broker's directories share a volume only
+    if they report the same free space. A directory whose volume is not reported is a group of its own."""
+    working = [entry for entry in log_dirs if entry.failure is None]
+    return _by_free_space(working, brokers, _SAME_USAGE) + [[entry] for entry in working if entry.used_share is None]
+
+
+def _by_free_space(log_dirs: Iterable[BrokerLogDir], brokers: Brokers, drift: float) -> list[list[BrokerLogDir]]:
+    return _split_twins(_grouped(log_dirs, brokers, lambda group: _report_same_space(group, drift)))
+
+
 def _grouped(
     log_dirs: Iterable[BrokerLogDir], brokers: Brokers, belong_together: Callable[[list[BrokerLogDir]], bool]
 ) -> list[list[BrokerLogDir]]:
@@ -130,7 +141,7 @@ def _volumes(log_dirs: Collection[BrokerLogDir], brokers: Brokers, drift: float)
     `drift`: the part of a shared volume by which the reports of two brokers may differ."""
     working = [entry for entry in log_dirs if entry.failure is None]
     uncordoned = {entry.broker for entry in working if not entry.cordoned}
-    groups = _split_twins(_grouped(working, brokers, lambda group: _report_same_space(group, drift)))
+    groups = _by_free_space(working, brokers, drift)
     sized = [(group, any(entry.size_bytes for entry in group)) for group in groups]
     shown = {entry.path: group[0].path for group, has_logs in sized if has_logs for entry in group}
     volumes: dict[int, list[_Volume]] = {}

@@ -37,7 +37,7 @@ _SAMPLED_PARTITIONS: Final = 4
 _SAMPLED_RECORDS: Final = 3
 """The last offsets of a log may be transaction markers."""
 _UNANSWERED: Final = "the search by time failed"
-_MISDATED: Final = "the timestamps are not the times of writing"
+MISDATED: Final = "the timestamps are not the times of writing"
 _UNSIZED: Final = "the size of a record could not be read"
 
 ByPartition = Mapping[TopicPartition, int]
@@ -53,7 +53,7 @@ class PastTraffic(NamedTuple):
     method_notes: tuple[str, ...] = ()
 
 
-class _Written(NamedTuple):
+class WrittenLog(NamedTuple):
     """A log with the offsets from `first` to `end`. Its first record of the period is at `start`, and `age_ms` old."""
 
     first: int
@@ -62,7 +62,7 @@ class _Written(NamedTuple):
     age_ms: int
 
 
-_Logs = Mapping[TopicPartition, _Written]
+_Logs = Mapping[TopicPartition, WrittenLog]
 
 
 class PastWrites(NamedTuple):
@@ -83,7 +83,7 @@ def past_writes(
     cluster: Cluster, places: Collection[TopicPartition], sizes: ByPartition, period_ms: int, deadline: Deadline
 ) -> PastWrites:
     """Return the writes to these partitions. A rate in bytes needs the log's size. Raises LogctlError."""
-    logs, gaps = _search(cluster, places, period_ms, deadline.at_most(deadline.left_s / 2))
+    logs, gaps = written_logs(cluster, places, period_ms, deadline.at_most(deadline.left_s / 2))
     sizes = {**sizes, **_leader_sizes(cluster, logs, deadline.at_most(deadline.left_s / 4))}
     compacted, tiered, undescribed = _storage(cluster, by_topic(logs), deadline)
     spans_ms = _shorter_spans_ms(cluster, logs, compacted, period_ms, deadline.at_most(deadline.left_s / 3))
@@ -109,7 +109,7 @@ def past_traffic(
             present, {}, ("past rates are unknown", f"past writes and reads are left out: {error.message}")
         )
     writes = dict.fromkeys(sizes, 0) | {place: round(rate) for place, rate in rates.items()}
-    gaps = {**{place: _MISDATED for place in places if present.get(place) and place not in logs}, **gaps}
+    gaps = {**{place: MISDATED for place in places if present.get(place) and place not in logs}, **gaps}
     writes |= {place: present.get(place, 0) for place in gaps}
     readers, has_all_groups = _readers(cluster, logs, deadline) if any(writes.values()) else (Counter[str](), True)
 
@@ -130,11 +130,18 @@ def past_traffic(
     return PastTraffic(writes, reads, tuple(notes), method_notes)
 
 
-def _search(
-    cluster: Cluster, places: Collection[TopicPartition], period_ms: int, deadline: Deadline
+def written_logs(
+    cluster: Cluster,
+    places: Collection[TopicPartition],
+    period_ms: int,
+    deadline: Deadline,
+    *,
+    may_be_slow: bool = False,
 ) -> tuple[_Logs, dict[TopicPartition, str]]:
-    """Return the logs with records in the period, and the reason for each log whose past is unknown."""
-    answers = search_times(cluster, places, [now_ms() - period_ms], deadline.at_most(deadline.left_s * 2 / 3))
+    """Return the logs with records in the period, and the reason for each log whose past is unknown.
+    `may_be_slow` is as for `spots_at`."""
+    for_search = deadline.at_most(deadline.left_s * 2 / 3)
+    answers = search_times(cluster, places, [now_ms() - period_ms], for_search, may_be_slow=may_be_slow)
     gaps = {place: _UNANSWERED for place, [spot] in answers.items() if spot is None}
     spots = {place: spot for place, [spot] in answers.items() if spot and spot.offset >= 0}
     offsets, present_ms, logs = edges(cluster, by_topic(spots), deadline), now_ms(), {}
@@ -143,9 +150,9 @@ def _search(
         if first is None or end is None:
             gaps[place] = _UNANSWERED
         elif (age_ms := record_age_ms(spot.timestamp_ms, present_ms)) is None:
-            gaps[place] = _MISDATED
+            gaps[place] = MISDATED
         elif max(first, spot.offset) < end:
-            logs[place] = _Written(first, spot.offset, end, age_ms)
+            logs[place] = WrittenLog(first, spot.offset, end, age_ms)
     return logs, gaps
 
 

@@ -32,14 +32,14 @@ def measure(monkeypatch):
     monkeypatch.setattr(traffic, "_readers", lambda *_: (Counter(), True))
 
     def measured(logs):
-        monkeypatch.setattr(traffic, "_search", lambda *_: (logs, {}))
+        monkeypatch.setattr(traffic, "written_logs", lambda *_: (logs, {}))
         return traffic.past_traffic(cluster, {PLACE: 12_000}, {PLACE: 7}, 90_000, Deadline(30))
 
     return measured
 
 
 def test_a_segment_that_only_the_leader_has_deleted_does_not_raise_the_rate(measure):
-    assert measure({PLACE: traffic._Written(30, 30, 120, 90_000)}).writes == {PLACE: 100}
+    assert measure({PLACE: traffic.WrittenLog(30, 30, 120, 90_000)}).writes == {PLACE: 100}
 
 
 def test_sampled_rates_are_not_called_means(measure):
@@ -54,5 +54,5 @@ def test_a_piped_preview_explains_rates_only_if_the_plan_rests_on_them(rates_ms)
 
 def test_a_young_topic_stays_young_while_retention_has_trimmed_only_some_partitions(monkeypatch):
     monkeypatch.setattr(traffic, "search_times", lambda cluster, places, *_: {at: [Mock(offset=1)] for at in places})
-    logs = {PLACE: traffic._Written(30, 30, 120, 90_000), ("short", 1): traffic._Written(0, 0, 120, 120_000)}
+    logs = {PLACE: traffic.WrittenLog(30, 30, 120, 90_000), ("short", 1): traffic.WrittenLog(0, 0, 120, 120_000)}
     assert traffic._shorter_spans_ms(None, logs, (), 3_600_000, None) == {PLACE: 90_000, ("short", 1): 120_000}
