@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, TypedDict
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.columns import USEFUL, Column, count, plain, size
+from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 
 
-class ListedLogDir(TypedDict):
+class LogDirState(TypedDict):
     name: Annotated[str, "BROKER:PATH"]
     broker: int
     path: Annotated[str, "absolute path of the log directory on the broker's machine"]
@@ -27,6 +27,45 @@ class ListedLogDir(TypedDict):
     error: Annotated[str, "Kafka's error name if the log directory is offline; otherwise empty"]
     slow_flush_ms: Annotated[int | None, "flush time if a logctl broker reports the disk as slow; otherwise null"]
     full: Annotated[bool, "whether a logctl broker reports that the log directory refuses records for lack of space"]
+
+
+class ForecastFields(TypedDict):
+    """The forecast of a whole volume, at the present rate of writes."""
+
+    growth_bytes_per_day: Annotated[
+        int | None, "growth of the volume in the next day, or a day until it is full within a week; null: unknown"
+    ]
+    written_bytes_per_day: Annotated[int | None, "bytes written to the volume a day, before retention; null: unknown"]
+    full_in_ms: Annotated[int | None, "time until the volume is full; null if it levels off, or without a forecast"]
+    level_ratio: Annotated[
+        float | None, "highest used fraction that the volume will reach; null if it fills, or without a forecast"
+    ]
+    observed_ms: Annotated[int | None, "time over which the rates were measured; null: no rate"]
+    forecast: Annotated[str, "such as 'full in 12 days' or 'levels off at 61%'"]
+    not_forecast: Annotated[list[str], "the topics whose growth the forecast leaves out, by reason"]
+
+
+class ListedLogDir(LogDirState, ForecastFields):
+    pass
+
+
+class VolumeFacts(ForecastFields):
+    brokers: Annotated[list[int], "the brokers that have a log directory on the volume"]
+    paths: Annotated[list[str], "the log directories on the volume"]
+    disk_used: Annotated[float | None, "used fraction of the volume, from 0 to 1; null: not reported"]
+    growing_topics: Annotated[str, "the three topics that grow most, with their growth a day, as one line"]
+    sentence: Annotated[str, "the brokers, the usage, the growth a day and the forecast, as one sentence"]
+
+
+NO_FORECAST: Final[ForecastFields] = {
+    "growth_bytes_per_day": None,
+    "written_bytes_per_day": None,
+    "full_in_ms": None,
+    "level_ratio": None,
+    "observed_ms": None,
+    "forecast": "not forecast",
+    "not_forecast": [],
+}
 
 
 class HeldReplica(TypedDict):
@@ -50,18 +89,36 @@ def _state(log_dir: Mapping[str, Any]) -> str:
     return log_dir["error"] or ", ".join(states) or "ok"
 
 
+def _optional(column: Column) -> Column:
+    """Return a column that also shows the rows of an earlier release's recording, which have no forecast."""
+    cell, value = column.cell, column.value
+    return column._replace(
+        cell=lambda row: cell({**NO_FORECAST, **row}), value=value and (lambda row: value({**NO_FORECAST, **row}))
+    )
+
+
+_FORECAST_COLUMNS: Final = (
+    size("DAILY-GROWTH", "growth_bytes_per_day"),
+    plain("FORECAST", "forecast"),
+    size("DAILY-WRITES", "written_bytes_per_day", wide=True),
+    duration("FULL-IN", "full_in_ms", wide=True),
+    plain("LEVEL", "level_ratio", number=True, wide=True),
+    duration("OBSERVED", "observed_ms", wide=True),
+)
+
 LISTED = Listing(
     "logdirs",
     ListedLogDir,
     (
         plain("BROKER", "broker", number=True),
         plain("PATH", "path"),
-        count("REPLICAS", "replicas"),
+        count("REPLICAS", "replicas", spare=DETAIL),
         size("USED", "used_bytes"),
         size("FREE", "usable_bytes"),
         size("TOTAL", "total_bytes", spare=USEFUL),
         Column("STATE", _state),
         Column("SLOW-FLUSH-MS", lambda log_dir: log_dir.get("slow_flush_ms") or "", number=True, wide=True),
+        *map(_optional, _FORECAST_COLUMNS),
     ),
     also=OfCluster,
 )
@@ -87,7 +144,7 @@ def place(held: tuple[BrokerLogDir, LogDirReplica]) -> tuple[int, str, int, bool
     return log_dir.broker, replica.topic, replica.partition, replica.is_future
 
 
-def log_dir_row(log_dir: BrokerLogDir, disks: DiskStates) -> ListedLogDir:
+def log_dir_row(log_dir: BrokerLogDir, disks: DiskStates) -> LogDirState:
     well = log_dir.failure is None
     return {
         "name": f"{log_dir.broker}:{log_dir.path}",

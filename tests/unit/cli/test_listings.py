@@ -93,6 +93,8 @@ ELSEWHERE = {
     "cluster health": {".observed_since_ms"},
     "cluster review": {".fields", ".remedies"},
     "group lag": OF_PARTITIONS | {".lost_records", ".never_committed_count", ".quota"},
+    "logdir list": {".not_forecast"},
+    "logdir ls": {".not_forecast"},
     "mirror list": OF_ACCOUNTS,
     "mirror ls": OF_ACCOUNTS,
     "tier status": OF_TIERED_PARTITIONS,
