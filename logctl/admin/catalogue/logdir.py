@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
-from logctl.admin.catalogue.logdir_facts import LOG_DIRS_FACT
+from logctl.admin.catalogue.logdir_facts import LOG_DIRS_FACT, VOLUMES_FACT
 from logctl.admin.catalogue.move_arguments import Allow, Places
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import MatchingTopics
@@ -14,7 +14,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, HeldReplica, held, log_dir_row, place
+from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, HeldReplica, held, place
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -31,18 +31,19 @@ BrokerList = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, watch=Repeat(), fact=LOG_DIRS_FACT)
+@read(LISTED, watch=Repeat(), fact=[LOG_DIRS_FACT, VOLUMES_FACT])
 def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = None) -> View:
-    """List each broker's log directories, with the size of their replicas and the usage of their volumes.
+    """List each broker's log directories, with the usage of their volumes and when these will be full.
 
+    The forecast assumes that the past rate of writes goes on, and applies each topic's retention. Notes name the topics
+    that it leaves out, such as compacted and tiered topics.
+
+    Details:
     Unreachable brokers and failed directories are reported, and the other directories are still listed.
     """
-    from logctl.admin.topics.slow_disks import read_disk_states
-    from logctl.client.admin.log_dirs import describe_log_dirs
+    from logctl.admin.health.disk_forecast.listing import log_dirs_view
 
-    found = describe_log_dirs(session.cluster, session.deadline, _brokers(broker, broker_list))
-    disks = read_disk_states(session.cluster, {log_dir.broker for log_dir in found.found}, session.deadline)
-    return LISTED.view([log_dir_row(one, disks) for one in found.found], found.failures, cluster_id=found.cluster_id)
+    return log_dirs_view(session, _brokers(broker, broker_list))
 
 
 @read(DESCRIBED, example="--topic orders --sort -size", watch=Repeat(), fact=RowsFact("replicas", HeldReplica))

@@ -30,7 +30,17 @@ def test_each_broker_tells_of_its_directories(logctl: Logctl, topic: str, cluste
         assert one["replicas"] >= 2
         assert one["name"] == f"{one['broker']}:{one['path']}"
     titles, *rows = logctl("logdir", "list").out.splitlines()
-    assert titles.split() == ["BROKER", "PATH", "REPLICAS", "USED", "FREE", "TOTAL", "STATE"]
+    assert titles.split() == [
+        "BROKER",
+        "PATH",
+        "REPLICAS",
+        "USED",
+        "FREE",
+        "TOTAL",
+        "STATE",
+        "DAILY-GROWTH",
+        "FORECAST",
+    ]
     assert len(rows) == len(found)
 
 

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from logctl.admin.groups.offset_expiry import OffsetExpiry
     from logctl.admin.health.causes.growth import Growth
     from logctl.admin.health.causes.mutes import Mute
+    from logctl.admin.health.disk_forecast.levels import Course
     from logctl.admin.journal.history import JournalledPlan
     from logctl.admin.lag.quotas import ReachedQuota
     from logctl.admin.lag.verdict import LagVerdict
@@ -65,6 +66,8 @@ class RetentionRules(NamedTuple):
     newest_ms: int | None = None
     local: LocalRetention | None = None
     limit_age_ms: int = 0
+    segment_ms: int = 604_800_000
+    compacts: bool = False
 
     @property
     def disk_limit_bytes(self) -> int:
@@ -197,6 +200,8 @@ class Evidence(NamedTuple):
     silences: Mapping[str, Silence] = MappingProxyType({})
     """Of the topics that have a limit in `limits.max_silence_ms`, and of the steady topics that have gone silent."""
     hot_keys: Mapping[tuple[str, int], HotKey] = MappingProxyType({})
+    disk_alarms: Mapping[tuple[int, str], Course] = MappingProxyType({})
+    """By broker and log directory, the future of the volumes that are full within a week."""
 
 
 class Unexplained:

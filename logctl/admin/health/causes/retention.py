@@ -17,7 +17,7 @@ from logctl.client.routing import Cluster
 from logctl.tier.names import TOPIC_SWITCH
 
 _SETTINGS: Final = [
-    "cleanup.policy", "retention.ms", "retention.bytes", "segment.bytes", "file.delete.delay.ms",
+    "cleanup.policy", "retention.ms", "retention.bytes", "segment.bytes", "segment.ms", "file.delete.delay.ms",
     TOPIC_SWITCH, COPY_DISABLE, "local.retention.ms", "local.retention.bytes",
     "remote.copy.lag.ms", "remote.copy.lag.bytes",
 ]  # fmt: skip
@@ -39,8 +39,18 @@ def read_retention(cluster: Cluster, topics: Iterable[str], deadline: Deadline) 
             int(values.get("segment.bytes", 1 << 30)),
             int(values.get("file.delete.delay.ms", 60_000)),
             local=_local_retention(name, values) if is_true(values.get(TOPIC_SWITCH)) else None,
+            segment_ms=int(values.get("segment.ms", RetentionRules().segment_ms)),
+            compacts="compact" in values.get("cleanup.policy", ""),
         )
     return found
+
+
+def read_check_interval_ms(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> int:
+    """Return the longest time between the retention checks of these brokers; the default if it cannot be read."""
+    entities = [Entity("broker", str(broker)) for broker in brokers]
+    answers = describe_each(cluster, entities, deadline, [_CHECK_INTERVAL]).answers.values()
+    intervals = (int(config.value) for configs in answers for config in configs if config.value)
+    return max(intervals, default=_DEFAULT_CHECK_INTERVAL_MS)
 
 
 def _local_retention(name: str, values: Mapping[str, str]) -> LocalRetention:
@@ -84,10 +94,7 @@ def with_timing(
     """With what a remedy for a filling volume needs: the brokers' check interval, and the topic's newest record."""
     from logctl.admin.records.sample import Span, glance
 
-    entities = [Entity("broker", str(broker)) for broker in brokers]
-    answers = describe_each(cluster, entities, deadline, [_CHECK_INTERVAL]).answers.values()
-    intervals = (int(config.value) for configs in answers for config in configs if config.value)
-    retention = retention._replace(check_interval_ms=max(intervals, default=_DEFAULT_CHECK_INTERVAL_MS))
+    retention = retention._replace(check_interval_ms=read_check_interval_ms(cluster, brokers, deadline))
     numbers = [entry.number for entry in topic.partitions][:_SAMPLED_PARTITIONS]
     ends = edges(cluster, {topic.name: set(numbers)}, deadline)
     firsts, stables = ends.first.of(topic.name), ends.stable.of(topic.name)
