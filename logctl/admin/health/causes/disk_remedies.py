@@ -136,9 +136,11 @@ def _is_limit_blocked(volume: FillingVolume, retention: RetentionRules) -> bool:
 
 
 def _budget_bytes(evidence: Evidence, volume: FillingVolume) -> float:
-    """The space that the topic's replicas may take without the volume reaching the threshold."""
+    """The space that the topic's replicas may take without the volume reaching the threshold. Other topics that
+    grow keep their share of the room."""
     others_bytes = volume.total_bytes - volume.free_bytes - volume.freeing_bytes - sum(volume.replica_sizes)
-    return max(0.0, (evidence.limits.full_share - _MARGIN_SHARE) * volume.total_bytes - max(0, others_bytes))
+    budget_bytes = max(0.0, (evidence.limits.full_share - _MARGIN_SHARE) * volume.total_bytes - max(0, others_bytes))
+    return budget_bytes - max(0.0, budget_bytes - sum(volume.replica_sizes)) * (1 - volume.growth_share)
 
 
 def _quota_bytes(volume: FillingVolume) -> float:

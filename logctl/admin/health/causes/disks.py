@@ -23,6 +23,7 @@ from logctl.admin.health.causes.evidence import (
 )
 from logctl.admin.health.causes.model import Cause, brokers_text, cause
 from logctl.admin.health.causes.volumes import FillingVolume, filling_volumes
+from logctl.admin.health.disk_forecast.words import growing_text, time_text
 from logctl.admin.health.findings import HealthFinding
 from logctl.admin.listings.units import duration_text, rate_text, size_text
 from logctl.common.advice import Command
@@ -132,19 +133,11 @@ def _disk_filling(evidence: Evidence, volumes: list[FillingVolume], unexplained:
 
 
 def _title(volume: FillingVolume, brokers: set[int]) -> str:
-    state = f"Disk {volume.share:.0%} full" if volume.left_s is None else f"Disk full in {_left_text(volume.left_s)}"
+    state = f"Disk {volume.share:.0%} full" if volume.left_s is None else f"Disk full in {time_text(volume.left_s)}"
     state = f"Disk {volume.share:.0%} full, growth paused" if volume.paused_s else state
     title = f"{state} ({brokers_text(brokers)})"
     is_shown_whole = len(title) <= _TITLE_CELLS or len(brokers) == 1
     return title if is_shown_whole else f"{state} ({len(brokers)} brokers)"
-
-
-def _left_text(left_s: float) -> str:
-    """In one unit."""
-    for limit_s, unit_s, unit in ((100, 1, "s"), (6000, 60, "min"), (172_800, 3600, "h")):
-        if left_s < limit_s:
-            return f"{max(1, round(left_s / unit_s))} {unit}"
-    return f"{round(left_s / 86_400):,} d"
 
 
 def _is_freeing(volume: FillingVolume) -> bool:
@@ -154,10 +147,12 @@ def _is_freeing(volume: FillingVolume) -> bool:
 
 def _culprit_text(volume: FillingVolume) -> str:
     freeing = f"disk space is being freed ({size_text(volume.freeing_bytes)} of deleted segments)"
+    if (course := volume.course) and course.span_s:
+        return f"at the rate of the last {time_text(course.span_s)}, these topics grow most: {growing_text([course])}"
     if volume.topic_rate:
         growing = f"topic {volume.topic} grows by {rate_text(volume.topic_rate)}"
         if volume.paused_s:
-            growing = f"the growth of topic {volume.topic} paused {_left_text(volume.paused_s)} ago"
+            growing = f"the growth of topic {volume.topic} paused {time_text(volume.paused_s)} ago"
         return f"{growing}; {freeing}" if _is_freeing(volume) else growing
     if _is_freeing(volume):
         return freeing

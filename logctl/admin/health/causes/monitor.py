@@ -30,6 +30,7 @@ from logctl.admin.health.causes.silent_topics import SilenceReader
 from logctl.admin.health.causes.unfinished import UnfinishedWorkReader
 from logctl.admin.health.causes.volumes import filling_volumes
 from logctl.admin.health.checks import CHECKS
+from logctl.admin.health.disk_forecast.alarms import AlarmReader
 from logctl.admin.health.findings import HealthThresholds
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.nodes.cluster_view import ClusterView, log_dir_paths, missing
@@ -77,6 +78,7 @@ class CauseMonitor:
         self._limits = limits or HealthThresholds()
         self._clock = clock
         self._meter = GrowthMeter()
+        self._disks = AlarmReader()
         self._sampler = sampler or SharedSampler()
         self._reader = BacklogReader(self._sampler)
         self._quotas = QuotaReader()
@@ -119,6 +121,7 @@ class CauseMonitor:
                 cluster,
                 lambda: self._read_groups(cluster, view, for_groups, session.watched),
                 lambda: self._read_silences(session, view),
+                lambda: self._read_disk_alarms(session, view),
             ),
             lambda: self._read_producer_quota(session, view),
             lambda: self._read_unfinished(session, view),
@@ -128,6 +131,7 @@ class CauseMonitor:
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
         evidence = evidence._replace(is_single_run=not session.watched, producer_quota=quota)
         evidence = evidence._replace(unfinished_work=unfinished, silences=self._silence.silences)
+        evidence = evidence._replace(disk_alarms=self._disks.alarms)
         with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
         evidence = self._with_origins(session, evidence)
@@ -170,6 +174,12 @@ class CauseMonitor:
             self._next_ends_s = view.taken_s + _ENDS_EVERY_S
             with suppress(LogctlError):
                 read()
+
+    def _read_disk_alarms(self, session: Session, view: ClusterView) -> None:
+        """Forecast the volumes, unless a listed broker is silent and would use up the time."""
+        with self._reading("write rates of topics"):
+            if self._complete and not down_brokers(view) & view.brokers.keys():
+                self._disks.read(session.cluster, view, _share_of(session.deadline))
 
     @contextmanager
     def _reading(self, name: str) -> Iterator[None]:

@@ -1,12 +1,19 @@
-"""Volumes that are nearly full, or will be full soon at their current rate."""
+"""Volumes that are nearly full, or will be full within a week.
+
+The time until a volume is full comes from `disk_forecast`. A watcher's own samples decide only the next hour, where
+they see what timestamps cannot: a surge of the last minutes, compacted, tiered and backdated topics, and other files.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.growth import Growth, Shrink, topic_sizes
+from logctl.admin.health.disk_forecast.levels import Course
+from logctl.admin.health.disk_forecast.rates import DAY_S
 from logctl.admin.moves.capacities import by_file_system
 from logctl.admin.topics.disk_room import has_ample_room
 from logctl.client.admin.log_dirs import BrokerLogDir
@@ -26,7 +33,8 @@ class FillingVolume(NamedTuple):
     """The log directories on one file system. `rate`: bytes per second, None without steady growth. `topic`: the topic
     that grows most, or else the largest; None if the logs do not fill the volume. `freeing`: deleted segments that
     still wait for file.delete.delay.ms. `watched_s`: the time since the first sample. `paused_s`: the time since the
-    growth has paused; the rates then include the growth before the pause."""
+    growth has paused; the rates then include the growth before the pause. `course`: the forecast from past rates,
+    where the other figures come from that."""
 
     directories: tuple[BrokerLogDir, ...]
     share: float
@@ -37,6 +45,7 @@ class FillingVolume(NamedTuple):
     freeing: tuple[Shrink, ...] = ()
     watched_s: float = 0.0
     paused_s: float = 0.0
+    course: Course | None = None
 
     @property
     def is_topic_growing(self) -> bool:
@@ -52,7 +61,17 @@ class FillingVolume(NamedTuple):
 
     @property
     def left_s(self) -> float | None:
-        return self.free_bytes / self.rate if self.rate else None
+        if self.course:
+            return self.course.full_in_s
+        return self.free_bytes / self.rate if self.rate and self.free_bytes <= self.rate * _SOON_S else None
+
+    @property
+    def growth_share(self) -> float:
+        """The blamed topic's share of the forecast growth."""
+        if self.course is None:
+            return 1.0
+        growing = [size_bytes for size_bytes in self.course.daily_bytes.values() if size_bytes > 0]
+        return max(growing) / sum(growing) if growing else 1.0
 
     @property
     def brokers(self) -> list[int]:
@@ -66,12 +85,27 @@ class FillingVolume(NamedTuple):
 
 
 def filling_volumes(evidence: Evidence) -> list[FillingVolume]:
-    """The volumes above the threshold without ample room, and those that are full within an hour."""
-    return [
-        volume
-        for volume in (_volume(evidence, group) for group in _by_file_system(evidence) if _may_fill(evidence, group))
-        if _is_nearly_full(evidence, volume) or _is_full_soon(evidence, volume)
-    ]
+    """The volumes above the threshold without ample room, and those that are full within a week."""
+    volumes = []
+    for volume in (_volume(evidence, group) for group in _by_file_system(evidence) if _may_fill(evidence, group)):
+        if _is_full_soon(evidence, volume):
+            volumes.append(volume)
+        elif course := _course(evidence, volume.directories):
+            topic = max(course.daily_bytes, key=course.daily_bytes.__getitem__)
+            rate = course.daily_bytes[topic] / DAY_S
+            volumes.append(volume._replace(rate=rate, topic=topic, topic_rate=rate, paused_s=0.0, course=course))
+        elif _is_nearly_full(evidence, volume):
+            volumes.append(volume)
+    return volumes
+
+
+def _course(evidence: Evidence, directories: Sequence[BrokerLogDir]) -> Course | None:
+    """Return the earliest forecast that deserves a warning, unless the volume is full already."""
+    places = {(entry.broker, entry.path) for entry in directories}
+    if any(fault.is_full and (fault.broker, fault.path) in places for fault in evidence.view.storage_faults.log_dirs):
+        return None
+    courses = (course for place, course in evidence.disk_alarms.items() if place in places and course.full_in_s)
+    return min(courses, key=lambda course: course.full_in_s or 0, default=None)
 
 
 def _is_nearly_full(evidence: Evidence, volume: FillingVolume) -> bool:
@@ -92,6 +126,8 @@ def _total_bytes(directory: BrokerLogDir) -> int:
 
 def _may_fill(evidence: Evidence, directories: list[BrokerLogDir]) -> bool:
     """A cheap test that spares most volumes the sums by topic."""
+    if _course(evidence, directories):
+        return True
     growth = evidence.growth.get((directories[0].broker, directories[0].path))
     if growth is not None and growth.volume_rate * _SOON_S >= (directories[0].usable_bytes or 0):
         return True
@@ -119,12 +155,12 @@ def _volume(evidence: Evidence, directories: list[BrokerLogDir]) -> FillingVolum
     if is_soon and not is_by_logs and growths[0].steady_s >= _FOREIGN_SPAN_S:
         return volume._replace(rate=None)
     is_logs = sizes.total() >= _LOG_SHARE * (_total_bytes(directories[0]) - free_bytes) > 0
-    return volume._replace(rate=None if is_soon else rate, topic=sizes.most_common(1)[0][0] if is_logs else None)
+    return volume._replace(rate=None, topic=sizes.most_common(1)[0][0] if is_logs else None)
 
 
 def _is_confirmed(volume: FillingVolume, growths: list[Growth]) -> bool:
     """Return whether the growth of the logs is more than a burst, and fills the volume without other files."""
-    horizon_s = _SOON_S if (volume.left_s or 0.0) <= _SOON_S else 24 * _SOON_S
+    horizon_s = 24 * _SOON_S if volume.left_s is None else _SOON_S
     is_urgent = sum(growth.recent_bytes for growth in growths) >= _URGENT_SHARE * volume.free_bytes
     return is_urgent or sum(growth.sustained_rate for growth in growths) * horizon_s >= volume.free_bytes
 
@@ -138,7 +174,7 @@ def _freeing(evidence: Evidence, growth: Growth) -> list[Shrink]:
 
 def _is_full_soon(evidence: Evidence, volume: FillingVolume) -> bool:
     """Not if retention.bytes or local.retention.bytes stops the growth in time."""
-    if not evidence.complete or volume.left_s is None or volume.left_s > _SOON_S:
+    if not evidence.complete or volume.left_s is None:
         return False
     retention = evidence.retention.get(volume.topic or "")
     if retention is None or not retention.deletes or retention.disk_limit_bytes < 0:
