@@ -1,4 +1,4 @@
-"""Making a cluster what state files declare."""
+"""Making a cluster what state files declare, and comparing two clusters."""
 
 from __future__ import annotations
 
@@ -6,13 +6,69 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Literal
 
 from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, ThrottleOrDefault
+from logctl.admin.catalogue.read_registry import read
 from logctl.admin.catalogue.topic_arguments import StartGroups
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.state.diff_listing import COMPARISONS, comparison_view
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
+    from logctl.admin.contexts.session import Session
+
+
+@read(COMPARISONS, example="--to-context staging\n--to-context staging --topic 'shop.*' --exit-code")
+def diff(
+    session: Session,
+    *,
+    to_context: Annotated[
+        str,
+        Argument(
+            "Compare with the cluster of this context.",
+            "NAME",
+            missing="no cluster to compare with was named",
+            missing_hint="add --to-context NAME; to compare the cluster with state files, use `state plan FILE`",
+        ),
+    ],
+    kind: Annotated[
+        tuple[str, ...],
+        Argument("Compare only these resources: topics, acls, quotas, users, schemas or connectors.", "KIND"),
+    ] = (),
+    topic: Annotated[tuple[str, ...], Argument("Compare only the topics that match this pattern.", "PATTERN")] = (),
+    principal: Annotated[
+        tuple[str, ...], Argument("Compare only the ACLs of principals that match this pattern.", "PATTERN")
+    ] = (),
+    quota: Annotated[
+        tuple[str, ...], Argument("Compare only the quotas that match this pattern, such as 'user=app-*'.", "PATTERN")
+    ] = (),
+    user: Annotated[tuple[str, ...], Argument("Compare only the SCRAM users that match this pattern.", "PATTERN")] = (),
+    subject: Annotated[
+        tuple[str, ...], Argument("Compare only the schemas of subjects that match this pattern.", "PATTERN")
+    ] = (),
+    connector: Annotated[
+        tuple[str, ...], Argument("Compare only the connectors that match this pattern.", "PATTERN")
+    ] = (),
+    exit_code: Annotated[bool, Argument("Exit with code 3 if the clusters differ.")] = False,
+) -> View:
+    """Compare the topics, ACLs, quotas, users, schemas and connectors of two clusters.
+
+    Each resource is compared with the resource of the same name. A different broker default is one difference, however
+    many topics inherit it. Secrets are neither shown nor compared.
+
+    Details:
+    A long table joins equal differences and shows the first rows; -o wide lists every difference. What a cluster hides
+    from the user is named and is no difference, and the exit code is then 4.
+    """
+    from logctl.admin.state.cluster_diff import compare_clusters
+    from logctl.admin.state.export import export_scope
+
+    patterns = {"topics": topic, "acls": principal, "quotas": quota, "users": user}
+    scope, everything = export_scope(kind, patterns | {"schemas": subject, "connectors": connector})
+    found = compare_clusters(session, to_context, scope, as_far_as_offered=everything)
+    view = comparison_view(found)
+    return view._replace(outcome="differs") if exit_code and found.differences else view
 
 
 @change(

@@ -15,7 +15,7 @@ from logctl.admin.journal.team_topics import TEAM_TOPICS
 from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import StateSection, declaration
 from logctl.admin.quotas import quotas
-from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
+from logctl.admin.quotas.quotas import DEFAULT, Quota, Subject, exact
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.unfinished import topics_with_interim_settings
 from logctl.admin.state.acl_folding import folded_acls
@@ -38,6 +38,8 @@ from logctl.common.advice import Command
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, literal_prefix, matches
 
+_QUOTA_FIELDS: Final = {"user": "user", "client-id": "client_id", "ip": "ip"}
+
 
 class Exported(NamedTuple):
     """`document`: in the form of a state file. `left_out`: why a kind is missing that was not excluded; `failures`:
@@ -48,6 +50,8 @@ class Exported(NamedTuple):
     failures: dict[str, LogctlError]
     denial: AccessDenied | None = None
     """The failure of a kind that the user may not read at all."""
+    may_hide_topics: bool = False
+    """A pattern may match topics that the user may not describe."""
 
     def with_folded_acls(self) -> Exported:
         """Return the export with its ACLs as presets and lists of operations."""
@@ -65,8 +69,8 @@ def export_scope(kinds: Sequence[str] | None, patterns: Mapping[str, Sequence[st
     for kind in KINDS:
         if given[kind] and kind not in chosen:
             raise UsageError(
-                f"a pattern selects {kind} to export, but --kind does not include {kind}",
-                f"add --kind {kind}, or leave out the pattern that selects {kind} to export",
+                f"a pattern selects {kind}, but --kind does not include {kind}",
+                f"add --kind {kind}, or leave out the pattern that selects {kind}",
             )
     scopes: dict[str, Any] = {kind: tuple(given[kind] or ("*",)) for kind in chosen or KINDS}
     if "acls" in scopes:
@@ -95,7 +99,7 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
             hint = "to export only what this user may read, give --kind or --topic"
             failures[kind] = denial = AccessDenied(f"{kind} are not exported: {error.message}", hint)
         except (NotOffered, OperationFailed) as error:
-            if not as_far_as_offered or not _lacking(error):
+            if not as_far_as_offered or not is_lacking(error):
                 raise
             left_out.append(f"{kind} are not exported: {error.message}")
         is_incomplete[kind] = failures != earlier
@@ -105,7 +109,10 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
         is_incomplete[section.name] = failures != earlier
     if failures and not any(found.values()):
         raise next(iter(failures.values()))
-    if "topics" in found and may_match_hidden_topics(session.cluster, scope.of("topics") or (), session.deadline):
+    may_hide = "topics" in found and may_match_hidden_topics(
+        session.cluster, scope.of("topics") or (), session.deadline
+    )
+    if may_hide:
         is_incomplete["topics"] = True
         left_out.append("topics may be missing, because this user may not describe all topics; narrow --topic")
     if as_far_as_offered:
@@ -115,7 +122,7 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
     for kind in [kind for kind in scopes if is_incomplete.get(kind)]:
         del scopes[kind]
         left_out.append(f"the file has no scope for {kind}, so that --delete spares the {kind} that were not exported")
-    return Exported({"owner": owner, "scope": scopes, **found}, left_out, failures, denial)
+    return Exported({"owner": owner, "scope": scopes, **found}, left_out, failures, denial, may_hide)
 
 
 def _warn_of_open_runs(session: Session, scope: OwnerScope, found: Mapping[str, Any]) -> None:
@@ -173,7 +180,8 @@ def _of_service(
         return {}
 
 
-def _lacking(error: LogctlError) -> bool:
+def is_lacking(error: LogctlError) -> bool:
+    """Return whether the error says that the cluster does not offer a kind of resource."""
     return isinstance(error, NotOffered) or error.kafka_name == "SECURITY_DISABLED"
 
 
@@ -234,7 +242,7 @@ def _with_own_settings(cluster: Cluster, topic: Topic, temporary: TemporarySetti
 def misnamed(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collection[str]) -> list[str]:
     """Return the exact names in the scope that do not exist, and warn of its patterns. Raises UsageError."""
     names = []
-    for finding in scope_findings(scope.of(kind), noun_of(kind), existing):
+    for finding in scope_findings(scope.of(kind) if scope.must_match else (), noun_of(kind), existing):
         if is_pattern(finding.pattern):
             cluster.warn_operator(finding.sentence)
         else:
@@ -243,7 +251,7 @@ def misnamed(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collectio
 
 
 def _report_scope(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collection[Rule | str]) -> None:
-    for finding in scope_findings(scope.of(kind), noun_of(kind), existing):
+    for finding in scope_findings(scope.of(kind) if scope.must_match else (), noun_of(kind), existing):
         cluster.warn_operator(finding.sentence)
 
 
@@ -275,10 +283,17 @@ def _quotas(
 
 def quota_document(quota: Quota) -> dict[str, Any]:
     """Return the quota as a state file has it: {'user': 'alice', 'limits': {'producer_byte_rate': 10485760}}."""
-    names = {"user": "user", "client-id": "client_id", "ip": "ip"}
     special: dict[str | None, object] = {None: DEFAULT, DEFAULT: {"name": DEFAULT}}
-    subject = {names[kind]: special.get(name, name) for kind, name in quota.subject.parts}
+    subject = {_QUOTA_FIELDS[kind]: special.get(name, name) for kind, name in quota.subject.parts}
     return {**subject, "limits": {key: exact(value) for key, value in quota.limits.items()}}
+
+
+def quota_subject(document: Mapping[str, Any]) -> Subject:
+    """Return the subject of a `quota_document`."""
+    names = ((kind, document[field]) for kind, field in _QUOTA_FIELDS.items() if field in document)
+    return Subject(
+        tuple((kind, None if name == DEFAULT else name if isinstance(name, str) else DEFAULT) for kind, name in names)
+    )
 
 
 def _users(

@@ -126,6 +126,8 @@ class OwnerScope(NamedTuple):
 
     patterns: Mapping[str, tuple[Any, ...]]
     where: str = ""
+    must_match: bool = True
+    """An export reports the names and patterns that match nothing."""
 
     def of(self, kind: str) -> tuple[Any, ...] | None:
         return self.patterns.get(kind)

@@ -206,3 +206,11 @@ def test_what_is_wrong_is_found_before_connecting(logctl: Logctl, tmp_path: Path
     assert "expected one of topics" in logctl("state", "export", "--kind", "groups", env=NOWHERE, code=2).err
     without = "state", "export", "--kind", "acls", "--topic", "x"
     assert "--kind does not include" in logctl(*without, env=NOWHERE, code=2).err
+
+
+@ONE_NODE
+def test_a_cluster_does_not_differ_from_itself(logctl: Logctl, team: str, cluster: MatrixCluster) -> None:
+    logctl("topic", "create", f"{team}.orders", "-c", "retention.ms=1d")
+    logctl("context", "add", team, "-b", cluster.bootstrap)
+    found = logctl("state", "diff", "--to-context", team, "--topic", f"{team}.*", "--exit-code", "-o", "json").json
+    assert (found["comparisons"][0]["differences"], found["complete"]) == ([], True)
