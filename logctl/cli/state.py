@@ -1,4 +1,4 @@
-"""logctl state: what a cluster shall hold, in files: export, lint, plan, apply."""
+"""logctl state: what a cluster shall hold, in files: export, lint, plan, diff, apply."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Output, Verbose
 from logctl.cli.shell.output import Format
-from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_of
+from logctl.cli.shell.registered import Arguments, add_changes, add_reads, with_arguments_of
 from logctl.common.errors import UsageError
 from logctl.common.unused_options import warn_of_unused
 
@@ -37,9 +37,9 @@ Connectors = Annotated[
 def register(app: typer.Typer) -> None:
     """Add `logctl state`."""
     help_text = "Export topics, ACLs, quotas, users, schemas and connectors to files, and apply such files."
-    add_changes(
-        add_group(app, "state", help_text, export=export_command, lint=lint_command, plan=plan_command), "state"
-    )
+    group = add_group(app, "state", help_text, export=export_command, lint=lint_command, plan=plan_command)
+    add_reads(group, "state")
+    add_changes(group, "state")
 
 
 @cluster_command

@@ -30,6 +30,8 @@ ALLOWED = {
     "logctl/admin/contexts/edits.py": {"connect.url", "schema.registry.url", "backup_store", "backup-store"},
     # The commands that lack flags for a cluster; test_advised_commands.py compares them with the shell.
     "logctl/admin/contexts/target.py": {"connect plugin", "metrics setup", "mirror run", "sql run"},
+    # `state diff` has the flags of `state export`, which no declaration covers.
+    "logctl/admin/catalogue/state.py": {"schemas", "connectors"},
     # A field of every context.
     "logctl/admin/contexts/context_file.py": {"backup_store"},
     "logctl/admin/contexts/property_names.py": {"schema.registry.basic.auth.user.info", "schema.registry.", "metrics."},
