@@ -35,7 +35,6 @@ come or gone, replicas are moving, or the part showed a fault that the operator 
 
 from __future__ import annotations
 
-import math
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
@@ -45,6 +44,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
 from logctl.admin.moves.throttles import NO_THROTTLES, REPLICAS, Throttles, replication_throttles
+from logctl.admin.nodes.certificate_expiry import expiring_certificates
 from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.parts_ahead import PartReader, PartsAhead
@@ -67,7 +67,7 @@ from logctl.client.admin.log_dirs import BrokerLogDir, log_dirs_by_broker
 from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.capabilities import need
-from logctl.client.connection.link import Address, NotOffered
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, PartitionReassignment
@@ -158,9 +158,6 @@ class ClusterView(NamedTuple):
         return {broker for broker, error in self.silent.items() if unanswered(error)}
 
 
-_EXPIRING_DAYS: Final = 30
-_CERTIFICATE_REUSE_S: Final = 300.0
-"""A connection keeps the certificate of its handshake, so an older connection is opened again."""
 LONG_TRANSACTION_MS: Final = 300_000
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
@@ -471,22 +468,7 @@ def _with_settings(cluster: Cluster, view: ClusterView, deadline: Deadline) -> C
 
 
 def _with_certificates(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    if cluster.client.secured(cluster.entrance(deadline)) is None:
-        return view
-    for address in map(cluster.address, view.brokers):
-        age_s = time.monotonic() - cluster.client.connection(address).created_s
-        if age_s > _CERTIFICATE_REUSE_S or _days_left(cluster, address) < _EXPIRING_DAYS:
-            cluster.client.disconnect(address)  # the connection may be older than a renewal
-    reached = probe_brokers(cluster, view.brokers, deadline).answers
-    days = {broker: _days_left(cluster, cluster.address(broker)) for broker in reached}
-    return view._replace(certificate_days={one: left for one, left in days.items() if left < _EXPIRING_DAYS})
-
-
-def _days_left(cluster: Cluster, address: Address) -> float:
-    secured = cluster.client.secured(address)
-    if secured is None or secured.valid_until_ms is None:
-        return math.inf
-    return (secured.valid_until_ms / 1000 - time.time()) / 86_400
+    return view._replace(certificate_days=expiring_certificates(cluster, view.brokers, deadline))
 
 
 def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

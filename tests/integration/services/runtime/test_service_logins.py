@@ -90,7 +90,7 @@ def test_an_open_session_sees_a_certificate_that_was_replaced_by_an_expiring_one
 
         assert expiring() == []
         logctl("tls", "init", "--replace", "--dir", folder / "tls", "--days", 1)
-        monkeypatch.setattr(health, "_CERTIFICATE_REUSE_S", 0.0, raising=False)
+        monkeypatch.setattr("logctl.admin.nodes.certificate_expiry._CERTIFICATE_REUSE_S", 0.0)
         wait_until(lambda: expiring() == [1], "the new certificate", PATIENCE_S)
 
 
