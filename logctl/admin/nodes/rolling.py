@@ -4,9 +4,9 @@ Theory of operation
 -------------------
 Restarts, upgrades and changes of the engine differ only in their `NodeService`, which replaces the process.
 
-Before the stop the live cluster is checked, because a plan may be resumed hours later: no partition may lose its last
-in-sync replica or fall below min.insync.replicas, and a majority of the voters must stay. Metadata lists a killed
-broker as in sync until its session ends, so a broker counts only if it answers, and a voter only if it fetches.
+Before the stop the live cluster is checked, because a plan may be resumed hours later; `stop_obstacles.py` has the
+rules. Metadata lists a killed broker as in sync until its session ends, so a broker counts only if it answers, and a
+voter only if it fetches.
 
 For the same reason other brokers cannot confirm that a node is back. The node itself is asked: both engines serve
 clients only after they have registered and were unfenced, so its metadata is newer than the end of the old process. A
@@ -16,23 +16,34 @@ broker.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Generator, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Event, Progressed
 from logctl.admin.changes.guard import allow_hint
-from logctl.admin.changes.hidden_topics import HiddenTopics, hidden_text, read_hidden_topics
+from logctl.admin.changes.hidden_topics import HiddenTopics, read_hidden_topics
 from logctl.admin.changes.snapshot import Topic, topic_from
-from logctl.admin.listings.wording import counted, with_noun
-from logctl.admin.nodes.cluster_view import look
-from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
+from logctl.admin.listings.wording import counted
+from logctl.admin.nodes.cluster_view import ClusterView, look
+from logctl.admin.nodes.stop_obstacles import (
+    Obstacle,
+    hidden_topic_gaps,
+    is_worth_waiting,
+    partition_obstacles,
+    quorum_gap,
+    quorum_obstacles,
+    unread_settings_gap,
+    worst_first,
+)
+from logctl.admin.topics.min_isr import min_isr_for_checks
 from logctl.client.admin.cluster import broker_metadata, probe_brokers
+from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connection.link import Address, Link, NotOffered
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
+from logctl.client.deadline import Backoff, Deadline, wait_until
+from logctl.client.routing import Cluster, NeedsKRaft
 from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
 
@@ -40,10 +51,10 @@ NODE_TIMEOUT_S: Final = 600.0
 """A node's unit may take 300 s to stop, and its start may have to recover large logs."""
 _REQUEST_S: Final = 10.0
 _VOTER_LAG_MS: Final = 10_000
+_PATIENCE_S: Final = 5.0
+"""How long a broker may take to answer a probe, and a voter to fetch. A voter that runs fetches twice a second."""
 OUTAGE: Final = "outage"
 """The kind of harm that --blocking allows."""
-_OUTAGE_HINT: Final = "start the nodes that are down, or add replicas to the affected topics"
-_RIGHTS_HINT: Final = "the check before a stop needs the rights `describe` and `describe-configs` on the node's topics"
 
 
 class NodeService(Protocol):
@@ -92,68 +103,13 @@ class RollingOptions(NamedTuple):
 # -- what a stop would block -------------------------------------------------------------------------------------------
 
 
-class _Unchecked(str):
-    """A sentence about partitions that the user lacks the rights to check."""
-
-
-def blocked_by(
-    node_id: int, topics: Mapping[str, Topic], minimum: Mapping[str, int], silent: Collection[int] = ()
-) -> list[str]:
-    """Sentences about the partitions that do not work as before while the node is down. `silent`: brokers that may be
-    listed as in sync, but do not answer."""
-    offline: Counter[str] = Counter()
-    unwritable: Counter[str] = Counter()
-    unknown: Counter[str] = Counter()
-    for name, topic in topics.items():
-        for partition in topic.partitions:
-            if node_id not in partition.isr:
-                continue
-            left = [broker for broker in partition.isr if broker != node_id and broker not in silent]
-            if not left:
-                offline[name] += 1
-            elif minimum.get(name) == UNREADABLE:
-                unknown[name] += 1
-            elif len(left) < min(minimum.get(name, 1), len(partition.replicas)):
-                unwritable[name] += 1
-    effects = []
-    if offline:
-        effects.append(f"{_partitions_text(offline)} would be unavailable for reads and writes")
-    if unwritable:
-        effects.append(f"{_partitions_text(unwritable)} will refuse writes with acks=all")
-    if unknown:
-        reason = "this user cannot read the topics' min.insync.replicas"
-        effects.append(_Unchecked(f"{_partitions_text(unknown)} may refuse writes ({reason})"))
-    return effects
-
-
-def _partitions_text(found: Counter[str]) -> str:
-    return f"{counted(found.total(), 'partition')} of {with_noun('topic', sorted(found), 5)}"
-
-
-def _unchecked(hidden: list[str]) -> list[str]:
-    return [_Unchecked(f"{hidden_text(len(hidden))} may be unavailable")] if hidden else []
-
-
-def majority_lost(node_id: int, voters: Collection[int], caught_up: Collection[int]) -> list[str]:
-    """A sentence if no majority stays without the node. One or two voters never have: they get a warning."""
-    absent = sorted(set(voters) - {node_id, *caught_up})
-    if node_id not in voters or len(voters) < 3 or 2 * (len(voters) - 1 - len(absent)) > len(voters):
-        return []
-    return [
-        "the metadata quorum would have no majority "
-        f"(ids of the voters that are down or behind: {', '.join(map(str, absent))})"
-    ]
-
-
-def outages(effects: Mapping[int, list[str]], verb: str = "restarts") -> tuple[Consequence, ...]:
-    """Return the effects of each node's stop as warnings. The first warning has the advice for all."""
-    found = [(node, text) for node, texts in effects.items() for text in texts]
-    advice = "; ".join(
-        dict.fromkeys(_RIGHTS_HINT if isinstance(text, _Unchecked) else _OUTAGE_HINT for _, text in found)
-    )
+def outages(obstacles: Mapping[int, list[Obstacle]], verb: str = "restarts") -> tuple[Consequence, ...]:
+    """Return the obstacles to each node's stop as warnings. The first warning has the advice for all."""
+    found = [(node, obstacle) for node, of_node in obstacles.items() for obstacle in of_node]
+    advice = "; ".join(dict.fromkeys(obstacle.hint for _, obstacle in found if obstacle.hint))
     return tuple(
-        warning(OUTAGE, f"while node {node} {verb}, {text}", "" if number else advice, node=node)
-        for number, (node, text) in enumerate(found)
+        warning(OUTAGE, f"while node {node} {verb}, {obstacle.sentence}", "" if number else advice, node=node)
+        for number, (node, obstacle) in enumerate(found)
     )
 
 
@@ -166,8 +122,9 @@ def quorum_of(cluster: Cluster, deadline: Deadline) -> Quorum | None:
 
 
 class RollingFacts(NamedTuple):
-    """What a plan needs besides the partitions. `minimum`: min.insync.replicas by topic. `members`: the running
-    brokers, the brokers with replicas, and the voters."""
+    """What decides about a stop, besides the partitions. `minimum`: min.insync.replicas by topic. `members`: the
+    running brokers, the brokers with replicas, and the voters. `down`: the members that are no running brokers.
+    `silent`: the listed brokers that do not answer. `gaps`: what could not be read."""
 
     controller: int
     minimum: Mapping[str, int]
@@ -176,6 +133,25 @@ class RollingFacts(NamedTuple):
     members: frozenset[int] = frozenset()
     observers: frozenset[int] = frozenset()
     hidden: HiddenTopics = HiddenTopics()
+    down: frozenset[int] = frozenset()
+    silent: frozenset[int] = frozenset()
+    gaps: tuple[Obstacle, ...] = ()
+
+    def obstacles(
+        self, node_ids: Collection[int], topics: Mapping[str, Topic], *, may_pause: bool = False
+    ) -> list[Obstacle]:
+        """Return what stands in the way of stopping these nodes together, the worst first. `may_pause`: accept that
+        one or two voters have no majority meanwhile, because they could otherwise never restart."""
+        stopping = frozenset(node_ids)
+        voters = frozenset() if may_pause and len(self.voters) < 3 else self.voters
+        return worst_first(
+            [
+                *partition_obstacles(stopping, topics, self.minimum, self.silent, self.down),
+                *quorum_obstacles(stopping, voters, self.lagging_voters),
+                *hidden_topic_gaps(stopping - self.down, self.hidden),
+                *self.gaps,
+            ]
+        )
 
     def turn(self, node_id: int, is_running: bool) -> tuple[bool, bool]:
         """A sort key: nodes that are down come first, and the active controller last."""
@@ -185,26 +161,19 @@ class RollingFacts(NamedTuple):
         """Return the warnings for restarts of the nodes of `running`; those that are down are started first."""
         down = {node_id for node_id, is_running in running.items() if not is_running}
         expected = {name: _with_in_sync(topic, down) for name, topic in topics.items()} if down else topics
-        caught_up = (self.voters - self.lagging_voters) | down
-        effects = {
-            node_id: blocked_by(node_id, expected, self.minimum)
-            + _unchecked(self.hidden.on(node_id))
-            + majority_lost(node_id, self.voters, caught_up)
-            for node_id in running
-            if node_id not in down
-        }
-        return *outages(effects), *self._quorum_warnings(effects)
+        facts = self._replace(lagging_voters=self.lagging_voters - down)
+        found = {node: facts.obstacles([node], expected, may_pause=True) for node in running if node not in down}
+        return *outages(found), *self._quorum_warnings(found)
 
     def stop_warnings(self, node_ids: Sequence[int], topics: Mapping[str, Topic]) -> tuple[Consequence, ...]:
-        """Return the warnings for nodes that stop in this order, and stay down."""
-        effects = {}
-        for number, node_id in enumerate(node_ids):
-            down = set(node_ids[:number])
-            effects[node_id] = blocked_by(node_id, topics, self.minimum, down) + _unchecked(self.hidden.on(node_id))
-            effects[node_id] += majority_lost(node_id, self.voters, self.voters - self.lagging_voters - down)
-            if node_id in self.voters and len(self.voters) < 3:
-                effects[node_id].append("the metadata quorum would have no majority")
-        return outages(effects, "is stopped")
+        """Return the warnings for nodes that stop in this order, and stay down. A node gets the obstacles that its
+        stop adds."""
+        found: dict[int, list[Obstacle]] = {}
+        earlier: list[Obstacle] = []
+        for number, node_id in enumerate(node_ids, 1):
+            obstacles = self.obstacles(node_ids[:number], topics)
+            found[node_id], earlier = [obstacle for obstacle in obstacles if obstacle not in earlier], obstacles
+        return outages(found, "is stopped")
 
     def _quorum_warnings(self, stopped: Collection[int]) -> list[Consequence]:
         if len(self.voters) > 2 or len(self.members) < 2 or self.voters.isdisjoint(stopped):
@@ -228,16 +197,39 @@ def _with_in_sync(topic: Topic, brokers: set[int]) -> Topic:
 
 
 def rolling_facts(cluster: Cluster, deadline: Deadline) -> RollingFacts:
-    view = look(cluster, deadline, ("topics",))
+    """Return the facts for a plan, which trusts the metadata. Raises the error of a quorum that the cluster offers to
+    describe, but does not."""
+    facts = _broker_facts(cluster, look(cluster, deadline, ("topics",)), deadline)
+    try:
+        return _with_quorum(facts, describe_quorum(cluster, deadline), cluster.brokers)
+    except NotOffered as error:
+        return _without_quorum(facts, error)
+
+
+def _broker_facts(cluster: Cluster, view: ClusterView, deadline: Deadline) -> RollingFacts:
     holders = {node for topic in view.topics.values() for partition in topic.partitions for node in partition.replicas}
     minimum, members = min_isr_for_checks(cluster, view.topics, deadline), frozenset({*view.brokers, *holders})
-    hidden, quorum = read_hidden_topics(cluster, view.topics, deadline), quorum_of(cluster, deadline)
-    if quorum is None or quorum.leader_id is None:
-        return RollingFacts(view.controller_id, minimum, members=members, hidden=hidden)
+    hidden, down = read_hidden_topics(cluster, view.topics, deadline), (members | view.fenced).difference(view.brokers)
+    return RollingFacts(view.controller_id, minimum, members=members, hidden=hidden, down=down)
+
+
+def _with_quorum(facts: RollingFacts, quorum: Quorum, brokers: Collection[int]) -> RollingFacts:
+    if quorum.leader_id is None:
+        return _without_quorum(facts, OperationFailed("no controller is active", "start the voters that are down"))
     voters = frozenset(voter.node_id for voter in quorum.voters)
-    lagging = frozenset(voter.node_id for voter in quorum.voters if (voter.behind_ms or 0) > _VOTER_LAG_MS)
-    observers = frozenset(observer.node_id for observer in quorum.observers)
-    return RollingFacts(quorum.leader_id, minimum, voters, lagging, members | voters, observers, hidden)
+    return facts._replace(
+        controller=quorum.leader_id,
+        voters=voters,
+        lagging_voters=frozenset(voter.node_id for voter in quorum.voters if (voter.behind_ms or 0) > _VOTER_LAG_MS),
+        members=facts.members | voters,
+        observers=frozenset(observer.node_id for observer in quorum.observers),
+        down=facts.down | voters.difference(brokers),
+    )
+
+
+def _without_quorum(facts: RollingFacts, error: LogctlError) -> RollingFacts:
+    """With ZooKeeper, any broker can become the controller, so no broker is needed for a majority."""
+    return facts if isinstance(error, NeedsKRaft) else facts._replace(gaps=(*facts.gaps, quorum_gap(error)))
 
 
 class QuorumWatch:
@@ -258,23 +250,72 @@ class QuorumWatch:
         return found if quorum.leader_id is None else found | {quorum.leader_id}
 
 
-def _effects_now(cluster: Cluster, node_id: int, watch: QuorumWatch, deadline: Deadline) -> list[str]:
-    view = look(cluster, deadline, ("topics",))
-    others = [broker for broker in view.brokers if broker != node_id]
-    silent = probe_brokers(cluster, others, deadline.at_most(_REQUEST_S)).missing if others else {}
-    effects = blocked_by(node_id, view.topics, min_isr_for_checks(cluster, view.topics, deadline), silent)
-    effects += _unchecked(read_hidden_topics(cluster, view.topics, deadline).on(node_id))
-    if (quorum := quorum_of(cluster, deadline)) is not None:
-        effects += majority_lost(node_id, {voter.node_id for voter in quorum.voters}, watch.caught_up(quorum))
-    return effects
+class LiveCluster(NamedTuple):
+    """A cluster in which only those nodes count that have just shown that they run. `racks`: of each registered
+    broker."""
+
+    facts: RollingFacts
+    topics: Mapping[str, Topic]
+    racks: Mapping[int, str | None]
+
+    def obstacles(self, node_ids: Collection[int], *, may_pause: bool = False) -> list[Obstacle]:
+        """Return what stands in the way of stopping these nodes now. Sends no request."""
+        return self.facts.obstacles(node_ids, self.topics, may_pause=may_pause)
+
+
+def live_cluster(cluster: Cluster, deadline: Deadline) -> LiveCluster:
+    """Read what decides whether nodes can stop now; one reading serves any set of nodes. A quorum that cannot be read
+    is a gap. Raises Unreachable and DeadlineExceeded."""
+    view = look(cluster, deadline, ("topics", "fenced"))
+    silent = frozenset(probe_brokers(cluster, view.brokers, _share(deadline)).missing)
+    facts = _broker_facts(cluster, view, deadline)._replace(silent=silent)
+    if unread := view.topics.keys() - facts.minimum.keys():
+        facts = facts._replace(gaps=(unread_settings_gap(unread),))
+    try:
+        facts = _with_fetching_voters(cluster, facts, view.brokers, deadline)
+    except LogctlError as error:
+        facts = _without_quorum(facts, error)
+    topics = view.topics
+    partitions = (partition for topic in topics.values() for partition in topic.partitions)
+    if not facts.gaps and any(len(partition.isr) < len(partition.replicas) for partition in partitions):
+        with suppress(LogctlError):  # moves only tell a lasting obstacle from one that passes
+            moves = under_way(cluster, None, _share(deadline))
+            topics = {name: topic.with_moves(moves) for name, topic in topics.items()}
+    racks = {node_id: broker.rack for node_id, broker in {**view.fenced_brokers, **view.brokers}.items()}
+    return LiveCluster(facts, topics, racks)
+
+
+def _share(deadline: Deadline) -> Deadline:
+    """Return the deadline of a request that may stay unanswered, which leaves time for the next requests."""
+    return deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
+
+
+def _with_fetching_voters(
+    cluster: Cluster, facts: RollingFacts, brokers: Collection[int], deadline: Deadline
+) -> RollingFacts:
+    """Add the quorum, in which a voter lags unless it fetches now. Voters that are known to be down are not awaited."""
+    watch, absent, latest = QuorumWatch(), facts.down | facts.silent, facts
+
+    def has_heard_all() -> bool:
+        nonlocal latest
+        quorum = describe_quorum(cluster, _share(deadline))
+        reported = _with_quorum(facts, quorum, brokers)
+        latest = reported._replace(lagging_voters=reported.voters - watch.caught_up(quorum))
+        return latest.lagging_voters <= absent | reported.lagging_voters
+
+    wait_until(has_heard_all, _share(deadline), 0.1)
+    return latest
 
 
 def wait_until_safe(cluster: Cluster, node_id: int, deadline: Deadline, verb: str = "restarts") -> None:
-    """Raises Declined if the stop would still interrupt clients at the deadline."""
-    watch, backoff = QuorumWatch(), Backoff()
-    while effects := _effects_now(cluster, node_id, watch, Deadline(deadline.timeout_s, whole=deadline)):
-        if deadline.expired:
-            found = outages({node_id: effects}, verb)
+    """Raises Declined if the stop would still interrupt clients at the deadline, or as soon as waiting cannot help."""
+    backoff = Backoff()
+    while True:
+        live = live_cluster(cluster, Deadline(deadline.timeout_s, whole=deadline))
+        if not (obstacles := live.obstacles([node_id], may_pause=True)):
+            return
+        if deadline.expired or not is_worth_waiting(obstacles):
+            found = outages({node_id: obstacles}, verb)
             hint = f"{found[0].advice}; {allow_hint([OUTAGE])}"
             raise Declined("; ".join(entry.message for entry in found), hint)
         backoff.pause(deadline)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -65,10 +66,11 @@ def _voters(folder: Path) -> set[int]:
 
 def quorum_warnings(voters: set[int], running: set[int], stopping: set[int]) -> list[str]:
     """Return a warning if the stop takes the majority of the voters away."""
-    needed, before = len(voters) // 2 + 1, voters & running
-    left = len(before - stopping)
-    if len(before) < needed or left >= needed:
+    from logctl.admin.nodes.stop_obstacles import has_majority
+
+    if not has_majority(voters, running) or has_majority(voters, running - stopping):
         return []
+    needed, left = len(voters) // 2 + 1, len(voters & running - stopping)
     return [
         f"this stop loses the metadata quorum, which needs {needed} of {counted(len(voters), 'voter')} and keeps "
         f"{left}: no leader can be elected, no topic can change, and writes can fail until enough voters run again"
@@ -101,20 +103,11 @@ def _ask(folder: Path, running: Sequence[LocalNode]) -> _Answers:
 
 def partition_warnings(topics: Mapping[str, Topic], min_isr: Mapping[str, int], stopping: set[int]) -> list[str]:
     """Return warnings about the partitions that the stop takes offline, or below their min.insync.replicas."""
-    offline, refusing = [], []
-    for name, topic in sorted(topics.items()):
-        for partition in topic.partitions:
-            left = len(set(partition.isr) - stopping)
-            needed = min(min_isr.get(name, 1), len(partition.replicas))
-            if partition.leader is None:
-                continue
-            if not left:
-                offline.append(name)
-            elif left < needed <= len(partition.isr):
-                refusing.append(name)
-    return [
-        f"after this stop, {counted(len(names), 'partition')} will {outage}; "
-        f"topics: {join_names(sorted(set(names)), _SHOWN)}"
-        for names, outage in ((offline, "be offline"), (refusing, "refuse writes with acks=all"))
-        if names
-    ]
+    from logctl.admin.nodes.stop_obstacles import partition_obstacles
+
+    obstacles, warnings = partition_obstacles(stopping, topics, min_isr), []
+    for kind, outage in (("offline", "be offline"), ("unwritable", "refuse writes with acks=all")):
+        if found := sum((Counter(entry.partitions) for entry in obstacles if entry.kind == kind), Counter[str]()):
+            count = counted(found.total(), "partition")
+            warnings.append(f"after this stop, {count} will {outage}; topics: {join_names(sorted(found), _SHOWN)}")
+    return warnings

@@ -14,7 +14,7 @@ from logctl.admin.moves.reassign import FillNode
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.nodes.demote import DemoteNode
 from logctl.admin.nodes.restart import RestartNodes
-from logctl.admin.nodes.rolling import QuorumWatch, RollingFacts, RollingOptions, blocked_by, majority_lost
+from logctl.admin.nodes.rolling import QuorumWatch, RollingFacts, RollingOptions
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.connection.client import parse_addresses
@@ -48,6 +48,11 @@ def node(node_id: int) -> LocalNode:
     return LocalNode(node_id, "cluster", f"/data/node-{node_id}", "running", 100 + node_id, started_ms=7)
 
 
+def blocked_by(node_id: int, topics: dict[str, Topic], minimum: dict[str, int], silent=()) -> list[str]:
+    facts = RollingFacts(1, minimum, silent=frozenset(silent))
+    return [obstacle.sentence for obstacle in facts.obstacles([node_id], topics)]
+
+
 def test_a_reassignment_keeps_its_new_replica_while_the_metadata_is_older() -> None:
     moving = {MOVES: {"a:0": {"adding": [3], "removing": [1]}}}
     [held] = every_partition(snapshot(topic("a", (1, 2)))._replace(states=moving))
@@ -61,7 +66,8 @@ def test_a_partition_with_another_replica_in_sync_is_not_blocked() -> None:
 def test_partitions_are_blocked_that_have_no_other_replica_or_too_few() -> None:
     topics = {"a": topic("a", (1,), (2,), (1, 3), missing=3), "b": topic("b", (1, 2, 3), missing=3)}
     assert blocked_by(1, topics, {"a": 1, "b": 2}) == [
-        "2 partitions of topic a would be unavailable for reads and writes",
+        "1 partition of topic a would be unavailable for reads and writes",  # for good
+        "1 partition of topic a would be unavailable for reads and writes",  # until broker 3 is back
         "1 partition of topic b will refuse writes with acks=all",
     ]
 
@@ -113,11 +119,12 @@ def test_a_node_that_is_down_counts_as_in_sync_only_if_the_plan_starts_it() -> N
 
 @pytest.mark.parametrize(
     ("voters", "caught_up", "is_lost"),
-    [({1, 2, 3}, {2, 3}, False), ({1, 2, 3}, {1, 2}, True), ({2, 3, 4}, {2}, False), ({1}, {1}, False),
+    [({1, 2, 3}, {2, 3}, False), ({1, 2, 3}, {1, 2}, True), ({2, 3, 4}, {2, 3}, False), ({1}, {1}, False),
      ({1, 2, 3, 4}, {2, 3}, True), ({1, 2, 3, 4, 5}, {2, 3, 4}, False)],
 )  # fmt: skip
 def test_a_voter_is_stopped_only_while_a_majority_stays(voters: set[int], caught_up: set[int], is_lost: bool) -> None:
-    assert bool(majority_lost(1, voters, caught_up)) == is_lost
+    facts = RollingFacts(1, {}, frozenset(voters), frozenset(voters - caught_up))
+    assert bool(facts.obstacles([1], {}, may_pause=True)) == is_lost
 
 
 def test_a_restart_of_the_only_voter_has_a_warning() -> None:
