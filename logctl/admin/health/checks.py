@@ -70,6 +70,9 @@ CHECKS: Final[dict[str, Check]] = {
     "closed-topics": Check(("topics", "closed"), partition_checks.closed_topics),
     "slow-log-dirs": Check(("damage",), broker_checks.slow_log_dirs),
     "single-replicas": Check(("topics",), partition_checks.single_replicas, ("factors", "moves", "fenced")),
+    "no-spare-replica": Check(
+        ("topics",), partition_checks.no_spare_replica, ("minimums", "factors", "moves", "fenced")
+    ),
 }
 
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from enum import Enum, auto
 from functools import cache
 from typing import Final
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.health.findings import (
+    CLUSTER,
     FindingSeverity,
     HealthFinding,
     HealthThresholds,
@@ -15,14 +17,23 @@ from logctl.admin.health.findings import (
     first_ten,
     not_made,
 )
-from logctl.admin.listings.wording import counted, join_names
-from logctl.admin.nodes.cluster_view import ClusterView, missing
+from logctl.admin.journal.team_topics import TEAM_TOPICS
+from logctl.admin.listings.wording import counted, join_names, with_noun
+from logctl.admin.nodes.cluster_view import RIGHTS, ClusterView, missing
+from logctl.admin.topics.min_isr import UNREADABLE, tolerance_text
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
 from logctl.common.advice import Command
 
 _SET_ASIDE: Final = "a log that was damaged, or that the cluster no longer assigns to this broker"
 _ORPHANED: Final = "records of partitions that the metadata of a recovered quorum does not assign to this broker"
 _UNCONFIRMED: Final = "records that the leader lacks (unacknowledged, unless another node lost data or was restored)"
+
+
+class SpareCode(Enum):
+    """Why a topic cannot lose a broker."""
+
+    ONE_REPLICA = auto()
+    ALL_NEEDED = auto()
 
 
 def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -179,6 +190,30 @@ def single_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
             sentence = f"one replica, although the cluster's default is {view.default_factor}"
             hint = f"run {Command(t'topic alter {name} --replication-factor {wanted}')} to add replicas"
             yield finding_of(FindingSeverity.INFO, f"topic {name}", sentence, hint)
+
+
+def no_spare_replica(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Yield the topics that cannot lose a broker even with all replicas in sync, except those that `single-replicas`
+    or `internal-topics` names. These are notes, because no wait ends them, and gates must still open."""
+    named = wanted_factors(view)
+    for name in sorted((view.minimums.keys() & view.topics.keys()) - named.keys()):
+        factor, minimum = view.topics[name].with_moves(view.moves).replication_factor, view.minimums[name]
+        if factor and (factor == 1 or factor <= minimum):
+            numbers = "one replica" if factor == 1 else f"{factor} replicas and min.insync.replicas={minimum}"
+            sentence = f"with {numbers}, {tolerance_text(factor, factor)}"
+            if factor == 1:
+                wanted = min(max(minimum, 1) + 1, len(view.brokers))
+                hint = f"run {Command(t'topic alter {name} --replication-factor {wanted}')} to add replicas"
+            else:
+                hint = f"add replicas, or run {Command(t'config set --topic {name} min.insync.replicas={factor - 1}')}"
+            code = SpareCode.ONE_REPLICA if factor == 1 else SpareCode.ALL_NEEDED
+            yield finding_of(FindingSeverity.INFO, f"topic {name}", sentence, hint, code=code)
+    hidden = [name for name, minimum in view.minimums.items() if minimum == UNREADABLE and name not in TEAM_TOPICS]
+    if hidden or "minimums" in view.unseen:
+        topics = with_noun("topic", sorted(hidden)) if hidden else "the topics"
+        sentence = f"whether {topics} can lose a broker is unknown: min.insync.replicas could not be read"
+        hint = f"the health check needs {RIGHTS['minimums']}" if hidden else view.unseen["minimums"].message
+        yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, hint)
 
 
 def unequal_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

@@ -6,6 +6,7 @@ A `ClusterView` is put together from parts, each of which costs a request or one
 
     topics     Metadata of everything: leaders, replicas, replicas in sync
     min_isr    min.insync.replicas, of those topics alone that lack a replica in sync
+    minimums   min.insync.replicas of all topics, in a cluster with several brokers
     moves      ListPartitionReassignments
     log_dirs   DescribeLogDirs of every broker at once
     coordinators  DescribeGroups of each leader of __consumer_offsets: partitions that it has not loaded
@@ -52,6 +53,7 @@ from logctl.admin.nodes.refused_advice import refused_commands
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
 from logctl.admin.partitions.partitions import partitions_now
+from logctl.admin.topics.min_isr import min_isr_for_checks
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
 from logctl.client.admin.builds import NodeBuild, node_builds
@@ -69,6 +71,7 @@ from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
+from logctl.client.description import description_of
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, PartitionReassignment
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
@@ -142,6 +145,7 @@ class ClusterView(NamedTuple):
     denied_transactions: Mapping[str, LogctlError] = MappingProxyType({})
     throttled_followers: Mapping[str, str] = MappingProxyType({})
     """The setting follower.replication.throttled.replicas of the topics in `min_isr`."""
+    minimums: Mapping[str, int] = MappingProxyType({})
 
     def denied_topics(self, part: str) -> Mapping[str, LogctlError]:
         """Return the refusal of each topic that this part leaves out for want of a right."""
@@ -161,11 +165,11 @@ class ClusterView(NamedTuple):
 LONG_TRANSACTION_MS: Final = 300_000
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
-    "coordinators", "certificates", "transactions", "settings", "damage", "builds", "closed",
+    "coordinators", "certificates", "transactions", "settings", "damage", "builds", "closed", "minimums",
 )  # fmt: skip
 RIGHTS: Final = dict.fromkeys(PARTS, "Describe on the cluster") | {
     "min_isr": "DescribeConfigs on the under-replicated topics",
-    "closed": "DescribeConfigs on the topics",
+    **dict.fromkeys(("closed", "minimums"), "DescribeConfigs on the topics"),
     "coordinators": "Describe on the groups",
     "transactions": "Read on the topics with open transactions",
     **dict.fromkeys(("factors", "throttles", "listeners", "settings"), "DescribeConfigs on the cluster"),
@@ -182,6 +186,7 @@ _REUSED: Final = {
     "compaction": ("uncompacted", _SETTINGS_REUSE),
     "transactions": ("transactions denied_transactions", 150),
     "closed": ("closed_topics", _SETTINGS_REUSE),
+    "minimums": ("minimums", _SETTINGS_REUSE),
     "damage": ("storage_faults", 150),
     "builds": ("builds controllers_without_build", _SETTINGS_REUSE),
 }
@@ -343,7 +348,7 @@ def _idle_state(part: str, view: ClusterView) -> object:
 
 
 def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
-    if earlier.brokers != view.brokers or (earlier.moves and part != "closed") or earlier.silent:
+    if earlier.brokers != view.brokers or (earlier.moves and part not in ("closed", "minimums")) or earlier.silent:
         return False
     blocked = any(transaction.is_older_than(LONG_TRANSACTION_MS) for transaction in earlier.transactions)
     faults = {
@@ -376,6 +381,14 @@ def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Cl
         throttled_followers={name: value for name, setting, value in values if value and setting == REPLICAS[1]},
         denied_min_isr={name: error for name, error in refused.items() if name not in TEAM_TOPICS},
     )
+
+
+def _with_minimums(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
+    """Reads nothing where the setting has no effect, or while a listed broker is silent."""
+    is_ignored = description_of(cluster, deadline).topic_setting("min.insync.replicas").obstacle
+    if len(view.brokers) < 2 or view.unreachable or is_ignored or not cluster.offers("DescribeConfigs"):
+        return view
+    return view._replace(minimums=min_isr_for_checks(cluster, view.topics, deadline))
 
 
 def missing(partition: Any, adding: Iterable[int] = ()) -> list[int]:
@@ -557,6 +570,7 @@ _ASKS: Final[dict[str, PartReader]] = {
     "damage": _with_damage,
     "transactions": _with_transactions,
     "closed": _with_closed,
+    "minimums": _with_minimums,
     "tiers": _with_tiers,
     "quorum": _with_quorum,
     "moves": _with_moves,

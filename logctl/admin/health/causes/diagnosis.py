@@ -42,6 +42,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *evidence.unfinished_work,
         *findings.throttle_causes(evidence, unexplained),
         *findings.single_replica_causes(evidence, unexplained),
+        *findings.spare_replica_causes(evidence, unexplained),
         *quota_causes(evidence),
         *emergency_limit_causes(evidence),
         *balance_causes(evidence, down, unexplained),

@@ -22,7 +22,7 @@ from logctl.admin.health.causes.evidence import (
 from logctl.admin.health.causes.model import Cause, Remedy, brokers_text, cause, change_remedy, read_remedy
 from logctl.admin.health.causes.settings import size_setting
 from logctl.admin.health.findings import HealthFinding
-from logctl.admin.health.partition_checks import wanted_factors
+from logctl.admin.health.partition_checks import SpareCode, wanted_factors
 from logctl.admin.listings.units import duration_text, rate_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.nodes.cluster_view import ClusterView, missing
@@ -48,6 +48,7 @@ _LATE: Final = (
 )
 _UNREAD_MS: Final = 90_000
 _FEW: Final = 4
+_NAMED: Final = 10
 _REPLICATION: Final = ("offline-partitions", "under-min-isr", "under-replicated", "at-min-isr")
 
 
@@ -81,6 +82,32 @@ def single_replica_causes(evidence: Evidence, unexplained: Unexplained) -> Itera
             hint="add replicas: the records of these topics are lost with the disk of one broker",
             remedies=[_add_replicas(evidence.view)],
             variant="single-replicas",
+            extent=len(found),
+        )
+
+
+def spare_replica_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
+    """Yield a warning for the replicated topics that cannot lose a broker. One replica may be meant, and is a note."""
+    if found := unexplained.take(lambda finding: finding.code is SpareCode.ALL_NEEDED):
+        topics = with_noun("topic", [finding.name for finding in found], _NAMED)
+        first = evidence.view.topics[found[0].name].with_moves(evidence.view.moves)
+        yield cause(
+            "other",
+            "warning",
+            "cluster",
+            f"{counted(len(found), 'topic')} cannot lose a broker",
+            f"one stopped broker blocks writes with acks=all to {topics}",
+            hint="keep min.insync.replicas below the replication factor: lower the setting, or add replicas"
+            + (f"; {Command('cluster health no-spare-replica')} lists all topics" if len(found) > _NAMED else ""),
+            remedies=[
+                change_remedy(
+                    f"lower the setting of {first.name}",
+                    "config set",
+                    topic=[first.name],
+                    settings={"min.insync.replicas": str(first.replication_factor - 1)},
+                )
+            ],
+            variant="no-spare-replica",
             extent=len(found),
         )
 

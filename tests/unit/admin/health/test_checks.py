@@ -395,6 +395,9 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "topic orders",
         "one replica, although the cluster's default is 3",
     ),
+    ("no-spare-replica", changed(minimums={"orders": 3}), "info", "topic orders", "min.insync.replicas=3"),
+    ("no-spare-replica", changed(topics=UNEQUAL, minimums={"orders": 1}), "info", "topic orders", "one replica"),
+    ("no-spare-replica", changed(minimums={"orders": -1}), "info", "cluster", "topic orders"),
     ("unequal-replicas", changed(topics=UNEQUAL), "warning", "topic orders", "fewer than 3 replicas: 1"),
     (
         "unequal-replicas",
