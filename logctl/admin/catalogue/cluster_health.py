@@ -69,7 +69,7 @@ class FailLevel(StrEnum):
 
 @read(
     HEALTH,
-    example="--wait --timeout 2m\n--watch 30s --max-silence orders=10m --notify env:CHAT_URL",
+    example="--wait --timeout 2m\n--without rack=b\n--watch 30s --max-silence orders=10m --notify env:CHAT_URL",
     watch=Repeat(),
     fact=[
         SnapshotFact("health", HealthFacts, None, _health_facts),
@@ -81,7 +81,13 @@ def health(
     session: Session,
     checks: Annotated[tuple[str, ...], Argument("Names of the health checks to run. Default: all.", "CHECK")] = (),
     *,
-    wait: Annotated[bool, Argument("Repeat the checks until the cluster is healthy or --timeout expires.")] = False,
+    without: Annotated[
+        tuple[str, ...],
+        Argument("Tell only whether these nodes, or the brokers of this rack, can stop now.", "ID|rack=NAME"),
+    ] = (),
+    wait: Annotated[
+        bool, Argument("Repeat the checks until the cluster is healthy, or the nodes can stop, or --timeout expires.")
+    ] = False,
     full: Annotated[
         int,
         Argument(
@@ -119,12 +125,25 @@ def health(
     Exits with 0 if the cluster is healthy, 1 if it is degraded or critical, and 4 if you lack the ACLs for a check that
     you named (with --fail-on, for any check) or the consumer groups could not be read. With --wait, exits with 6 if the
     cluster does not become healthy in time.
+
+    --without makes the check that precedes a restart, and needs no access to the machines. It exits with 0 if the nodes
+    can stop together, 1 if they cannot, and 4 if topics, settings or the quorum could not be seen. With --wait it exits
+    with 6 at the timeout, and with 1 at once if the replicas, settings or voters never allow the stop.
     """
     from logctl.admin.health.causes.rounds import HealthRounds
     from logctl.admin.health.causes.silent_topics import silence_limits
     from logctl.admin.health.findings import HealthThresholds
     from logctl.common.durations import parse_duration_s
 
+    if without:
+        from logctl.admin.health.without import StopCheck
+
+        if checks or max_silence or fail_on:
+            other = "named checks" if checks else "--max-silence" if max_silence else "--fail-on"
+            raise UsageError(f"--without cannot be combined with {other}", "run health once for each question")
+        given = {"--full": full != 85, "--transaction-age": transaction_age != "5m"}
+        warn_of_unused(session.front_end.warn, "with --without", given)
+        return StopCheck(without, waits=wait).look
     if not 0 < full <= 100:
         raise UsageError(f"--full {full}: expected a percentage from 1 to 100")
     if fail_on and session.watched:

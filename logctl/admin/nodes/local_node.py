@@ -9,8 +9,10 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder
 from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.common.advice import AdvisedCluster, Command
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import folder_copies, known_folders, local_nodes
@@ -23,11 +25,11 @@ _PATIENCE_S: Final = 3.0
 
 
 def local_nodes_of(
-    session: Session, data: str | None, node_ids: Sequence[int], *, with_emptied: bool = False
+    session: Session, data: str | None, node_ids: Sequence[int], *, with_emptied: bool = False, stops: bool = False
 ) -> dict[int, LocalNode]:
     """The nodes of the session's cluster on this machine, by id, also while no broker answers. `data`: the only folder
-    to search. `with_emptied`: nodes that have lost their log directory count. Raises UsageError unless all of
-    `node_ids`, and at least one node, are among them."""
+    to search. `with_emptied`: nodes that have lost their log directory count. `stops`: the nodes are to be stopped.
+    Raises UsageError unless all of `node_ids`, and at least one node, are among them."""
     cluster_id = _cluster_id(session, is_optional=data is not None)
     if data is not None:
         folder = Path(data).absolute()
@@ -47,11 +49,18 @@ def local_nodes_of(
         where = "on this machine" if data is None else f"in {Path(data).absolute()}"
         local_ids = ", ".join(map(str, sorted(here)))
         known = f"the local nodes are {local_ids}" if here else "give the --data folder the nodes were started with"
+        check = f"; {stop_check_hint(absent[:1])}" if stops and absent else ""
         raise UsageError(
             f"there is no node {f'{absent[0]} ' if absent else ''}of this cluster {where}",
-            f"{known}; manage a remote node on its own machine",
+            f"{known}; manage a remote node on its own machine{check}",
         )
     return here
+
+
+def stop_check_hint(node_ids: Sequence[int], on: AdvisedCluster | None = None) -> str:
+    """Return the advice for an operator who asks whether nodes can stop, where logctl has no preview of their stop."""
+    command = Command(t"cluster health --without {','.join(map(str, node_ids))}", on)
+    return f"{command} tells whether {with_noun('node', node_ids, 10)} can stop now"
 
 
 def _refuse_copy(session: Session, folder: Path, cluster_id: str) -> None:

@@ -58,7 +58,7 @@ class RestartRequest(NamedTuple):
     def resolve(self, session: Session) -> RestartNodes:
         """Raises UsageError for a node that does not run on this machine."""
         session.cluster.refresh(session.deadline)
-        here = local_nodes_of(session, self.data, self.node_ids)
+        here = local_nodes_of(session, self.data, self.node_ids, stops=True)
         folder = Path(here[next(iter(self.node_ids or here))].log_dir).parent
         wanted = self.node_ids or tuple(node.node_id for node in here.values() if Path(node.log_dir).parent == folder)
         if any(Path(here[node_id].log_dir).parent != folder for node_id in wanted):

@@ -48,6 +48,11 @@ _Remind = Annotated[
 _WATCH_ONLY: Final = ("notify_group", "notify_topic", "remind")
 
 
+def _refuse_other_modes(given: Mapping[str, Any]) -> None:
+    if given["without"]:
+        raise UsageError("--notify cannot be combined with --without", "use --wait, and act on the exit code")
+
+
 def _run(session: Session, read: Poll, given: Mapping[str, Any], layout: output.Layout) -> int:
     from logctl.admin.health.notifications.notifier import notifying, send_test_message
     from logctl.admin.health.notifications.scope import WatchScope
@@ -64,6 +69,7 @@ def _run(session: Session, read: Poll, given: Mapping[str, Any], layout: output.
                 f"--{name.replace('_', '-')} needs --watch and --notify, without --notify-test",
                 "for example, add: --watch 30s --notify env:CHAT_URL",
             )
+    _refuse_other_modes(given)
     if not sources:
         raise UsageError("--notify-test needs --notify", "for example: --notify env:CHAT_URL --notify-test")
     if any("://" in check for check in checks):  # the error of an unknown check would quote the URL

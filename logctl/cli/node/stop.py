@@ -84,7 +84,7 @@ def _stop_in_cluster(
         context = session.connection_settings.context if node_ids else None
         if not node_ids or (data is None and node_hosts(context)):
             return change(session, find("node", "stop").operation({"nodes": nodes, "blocking": blocking}), flags)
-        here = local_nodes_of(session, str(data) if data else None, node_ids, with_emptied=True)
+        here = local_nodes_of(session, str(data) if data else None, node_ids, with_emptied=True, stops=True)
         guard = guarding_context(session.target, session.connection_settings, here[node_ids[0]].cluster_id)
     folders = {node_id: Path(here[node_id].log_dir).parent for node_id in node_ids}
     for folder in dict.fromkeys(folders.values()):
@@ -100,7 +100,7 @@ def _stop_local(
     if options.typed - CLUSTER_FLAGS - {"trace", "yes", "execute", "confirm"}:
         raise UsageError(
             "local nodes stop without a preview, so options such as --dry-run and -o do not apply",
-            "leave out those options",
+            f"leave out those options; {_check_hint(options, folder, node_ids)}",
         )
     _, timeout, flags = options.common
     timeout_s = parse_timeout_s(timeout)
@@ -112,3 +112,17 @@ def _stop_local(
         confirm_command(guard, what, yes=flags.yes, name=flags.confirmed, risk=Risk.DISRUPTIVE)
     confirm_outage(stop_warnings(folder, node_ids), yes=flags.yes, blocking=blocking)
     lifecycle.stop(folder, timeout_s, TERMINAL, node_ids)
+
+
+def _check_hint(options: StartingOptions, folder: Path, node_ids: Sequence[int]) -> str:
+    """Return the advice to check the stop: on the folder's cluster if that has the nodes, else on the selected one."""
+    from logctl.admin.contexts.target import ClusterTarget
+    from logctl.admin.nodes.local_node import stop_check_hint
+    from logctl.admin.nodes.secured_folder import required_context
+
+    is_here = any(node.node_id in node_ids for node in local_nodes.running_in(folder))
+    if not (is_here and options.typed.isdisjoint(CLUSTER_FLAGS)):
+        return stop_check_hint(node_ids)
+    context = required_context(folder)
+    addresses = None if context else ",".join(local_nodes.addresses_in(folder))
+    return stop_check_hint(node_ids, ClusterTarget(addresses, context))

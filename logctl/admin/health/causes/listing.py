@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.health.causes.merging import split_retired, with_groups_merged, without_repeats
 from logctl.admin.health.causes.model import Cause, is_unchecked, needs_attention
-from logctl.admin.listings.cells import subject_text
+from logctl.admin.listings.cells import plain_cell, subject_text
 from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
 from logctl.admin.listings.text import neutral
@@ -37,6 +37,21 @@ class FoundFault(TypedDict):
     hint: str
 
 
+class StopObstacle(TypedDict):
+    kind: Annotated[str, "the `check` of the finding at the same place in `findings`"]
+    verdict: Annotated[str, "wait, never or unknown"]
+    partitions: Annotated[dict[str, int], "number of affected partitions, by topic"]
+
+
+class StopAnswer(TypedDict):
+    nodes: list[int]
+    verdict: Annotated[
+        Literal["safe", "wait", "never", "unknown"],
+        "wait: unsafe until nodes have returned or caught up; never: unsafe with these replicas, settings and voters",
+    ]
+    obstacles: list[StopObstacle]
+
+
 class Health(TypedDict):
     name: Annotated[str, "the cluster's id"]
     verdict: Literal["healthy", "degraded", "critical"]
@@ -54,6 +69,7 @@ class Health(TypedDict):
     observed_since_ms: Annotated[
         int | None, "the first earlier round that this report builds on, in ms since 1970; null: there is none"
     ]
+    without: Annotated[StopAnswer | None, "whether the nodes of --without can stop; null without that option"]
 
 
 HEALTH = Listing(
@@ -77,6 +93,8 @@ HEALTH = Listing(
             plain("PARTITIONS", "partitions"),
             plain("CHECKS", "checks"),
             plain("MUTED", "muted"),
+            Column("WITHOUT", lambda item: item["without"] and plain_cell(item["without"]["nodes"])),
+            Column("STOP", lambda item: item["without"] and item["without"]["verdict"]),
         ),
     ),
     OfCluster,
@@ -107,6 +125,7 @@ def health_item(
         "causes": list(causes),
         "muted": sum(cause["muted_until_ms"] is not None for cause in causes),
         "observed_since_ms": observed_ms,
+        "without": None,
     }
 
 
@@ -129,6 +148,8 @@ def folded(view: View, findings: Sequence[HealthFinding]) -> View:
     """Return the view whose plain table has only the information that no cause lists as an effect, and no check
     that was not permitted. Checks that the cluster does not offer are one note. `findings`: those from which the view's
     item was made."""
+    from logctl.admin.health.partition_checks import SpareCode
+
     unoffered = list(dict.fromkeys(finding.check for finding in findings if finding.is_not_offered))
     sentence = f"this cluster does not offer {counted(len(unoffered), 'health check')}: {', '.join(unoffered)}"
     note = FoundFault(severity="info", check="-", subject="cluster", sentence=sentence, hint="")
@@ -139,6 +160,7 @@ def folded(view: View, findings: Sequence[HealthFinding]) -> View:
             fault
             for fault, finding in zip(item["findings"], findings, strict=True)
             if not (finding.serious or finding.missing_right or finding.is_not_offered or finding.check in covered)
+            and finding.code is not SpareCode.ALL_NEEDED
         ] + ([note] if unoffered else [])
 
     def brief(item: Mapping[str, Any]) -> str | None:
