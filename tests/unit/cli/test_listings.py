@@ -90,8 +90,13 @@ OF_CLIENTS = {".traffic", ".quotas"}
 """--topic has the traffic of one topic, and `quota explain` the quotas of one client."""
 ELSEWHERE = {
     "cluster clients": OF_CLIENTS,
-    "cluster health": {".observed_since_ms"},
     "cluster review": {".fields", ".remedies"},
+    "cluster health": {
+        ".observed_since_ms",
+        ".without.obstacles.kind",
+        ".without.obstacles.verdict",
+        ".without.obstacles.partitions",
+    },
     "group lag": OF_PARTITIONS | {".lost_records", ".never_committed_count", ".quota"},
     "logdir list": {".not_forecast"},
     "logdir ls": {".not_forecast"},
