@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from contextlib import AbstractContextManager
 from typing import Any
 
-from logctl.admin.catalogue.read_registry import find_read, with_cluster_id
+from logctl.admin.catalogue.read_registry import ALL_CONTEXTS, find_read, with_cluster_id
 from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import needs_broker
@@ -25,15 +25,17 @@ class Commands:
     def __init__(self, sessions: Sessions) -> None:
         self._sessions = sessions
 
-    def _session(self, command: str, messages: Messages, *, has_topic: bool = False) -> AbstractContextManager[Session]:
-        is_optional = not needs_broker(command, has_topic=has_topic)
+    def _session(
+        self, command: str, messages: Messages, *, has_topic: bool = False, asks_all: bool = False
+    ) -> AbstractContextManager[Session]:
+        is_optional = asks_all or not needs_broker(command, has_topic=has_topic)
         return self._sessions.open(messages, self._sessions.target._replace(broker_optional=is_optional))
 
     @hints_in_tracebacks()
     def _read(self, command: str, given: Mapping[str, Any]) -> Rows[Any]:
         read, messages = find_read(command), Messages()
         poll = read.poller(catalogue_arguments(read, given))
-        with self._session(command, messages) as session:
+        with self._session(command, messages, asks_all=bool(given.get(ALL_CONTEXTS.name))) as session:
             view = with_cluster_id(poll(session), read.listing, session)
             document = json.loads(json.dumps(view.document()))  # tuples and enums become what the row types declare
         rows: Rows[Any] = Rows(

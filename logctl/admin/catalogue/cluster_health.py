@@ -71,6 +71,7 @@ class FailLevel(StrEnum):
     HEALTH,
     example="--wait --timeout 2m\n--without rack=b\n--watch 30s --max-silence orders=10m --notify env:CHAT_URL",
     watch=Repeat(),
+    all_contexts=True,
     fact=[
         SnapshotFact("health", HealthFacts, None, _health_facts),
         ItemFact("causes", Cause, _causes_of_brokers),

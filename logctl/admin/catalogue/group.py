@@ -274,6 +274,7 @@ def _words(text: str | None, flag: str, noun: str, known: Sequence[str]) -> tupl
     LAG,
     example="billing --for 30s\n--topic orders --summary\n--summary --lag '>1000' --time-lag '>5m' --fail-on stopped",
     watch=Repeat(),
+    all_contexts=True,
     fact=[LAGS_FACT, OFFSETS_FACT],
 )
 def lag(

@@ -13,6 +13,8 @@ The shell makes a command of it, the dashboard polls it for the rows of a view, 
 variable. A read that compares each round with earlier rounds (rates, stalled moves) returns a function that reads one
 round. A read prints nothing: notes and progress go to `session.front_end`. It need not fetch the cluster id, which the
 shell adds to its documents.
+
+With `all_contexts=True` a read gets the option --all-contexts, which calls its function once for each context.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from functools import cached_property
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.arguments import ChangeArgument, fields_of
+from logctl.admin.changes.arguments import Argument, ChangeArgument, fields_of
 from logctl.admin.changes.registry import CatalogueEntry, entries_of, find, nouns
 from logctl.admin.listings.listing import Listing, View
 
@@ -32,6 +34,9 @@ if TYPE_CHECKING:
 
 Poll = Callable[["Session"], View]
 """Reads one round."""
+ALL_CONTEXTS: Final = ChangeArgument(
+    "all_contexts", bool, Argument("Ask the clusters of all contexts, in parallel."), False, False, False
+)
 
 
 class Narrowing(NamedTuple):
@@ -116,6 +121,7 @@ class RegisteredRead(CatalogueEntry):
         watch: Repeat | None,
         facts: Sequence[Fact],
         shares: Callable[[], Iterable[ChangeArgument]],
+        all_contexts: bool,
         **naming: Any,
     ) -> None:
         super().__init__(function, **naming)
@@ -124,14 +130,22 @@ class RegisteredRead(CatalogueEntry):
         self.watch = watch
         self.facts = facts
         self._shares = shares
+        self._common = (ALL_CONTEXTS,) if all_contexts else ()
 
     @cached_property
     def fields(self) -> tuple[ChangeArgument, ...]:
-        return (*self._shares(), *fields_of(self._function))
+        return (*self._shares(), *fields_of(self._function), *self._common)
 
     def poller(self, arguments: Mapping[str, Any]) -> Poll:
         """A function that reads a round at each call, and remembers what rounds compare. Raises UsageError."""
         given = {field.name: field.default for field in self.fields} | self._checked(arguments)
+        if given.pop(ALL_CONTEXTS.name, False):
+            from logctl.admin.contexts.all_contexts import AllContexts
+
+            return AllContexts(self.listing, lambda: self._poller(given)).look
+        return self._poller(given)
+
+    def _poller(self, given: Mapping[str, Any]) -> Poll:
         monitor: Poll | None = None
 
         def poll(session: Session) -> View:
@@ -152,6 +166,7 @@ def read(
     watch: Repeat | None = None,
     fact: Fact | list[Fact] | None = None,
     shares: Callable[[], Iterable[ChangeArgument]] = tuple,
+    all_contexts: bool = False,
     verb: str = "",
     aliases: tuple[str, ...] = (),
     actions: str = "",
@@ -165,6 +180,7 @@ def read(
         watch,
         facts,
         shares,
+        all_contexts,
         verb=verb,
         aliases=aliases,
         actions=actions,

@@ -116,6 +116,13 @@ class Session(NamedTuple):
             return name or ""
         return f"\x1b[1;{_COLOURS[colour]}m{name}\x1b[0m"
 
+    def other_cluster_warning(self) -> str:
+        """Return a sentence if the cluster is not the one that the context was made for, and otherwise ''."""
+        expected, met = self.expected_cluster_id, self.cluster.cluster_id
+        if not (expected and met) or met == expected:
+            return ""
+        return f"context {self.context} expects cluster {expected}, but is connected to cluster {met}"
+
     def close_services(self) -> None:
         """Close the clients of services. The next use looks for each service again."""
         while self.services:
@@ -182,7 +189,5 @@ def session_with(
             yield session
         finally:
             session.close_services()
-    met = session.cluster.cluster_id
-    if session.expected_cluster_id and met and met != session.expected_cluster_id:
-        expected = session.expected_cluster_id
-        front_end.warn(f"context {session.context} expects cluster {expected}, but is connected to cluster {met}")
+    if mismatch := session.other_cluster_warning():
+        front_end.warn(mismatch)

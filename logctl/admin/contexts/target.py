@@ -57,7 +57,7 @@ class ClusterTarget(NamedTuple):
     """The cluster that the flags name, and how to connect to it; None where not given. `services`: the URLs of its
     HTTP services, by name (services.py). `broker_optional`: the command can work with a service alone.
     `is_temporary`: a demo or a rehearsal, which must not reach the services that the environment names.
-    `is_mirror_side`: one of a command's two clusters, to which neither -X nor the environment's services apply.
+    `is_mirror_side`: one of a command's several clusters, to which neither -X nor the environment's services apply.
     `override_rules`: the reason for which changes may break the site's rules."""
 
     bootstrap: str | None = None

@@ -83,7 +83,8 @@ class View(NamedTuple):
     that the items already describe; they make the document incomplete, and leave the exit code to `outcome`.
     `picture`: what a terminal shows in place of the plain table and its footnotes. `overview`: turns this view into
     the table for a terminal, and may send further requests; the errors and the exit code stay those of this view.
-    `related`: returns a command that lists the same items with further columns, and those columns."""
+    `related`: returns a command that lists the same items with further columns, and those columns.
+    `failure_rows`: items that only tables and CSV show, because a document has the same in its errors."""
 
     noun: str
     items: Iterable[Mapping[str, Any]]
@@ -102,6 +103,7 @@ class View(NamedTuple):
     picture: Picture | None = None
     overview: Callable[[View], View] | None = None
     related: Callable[[], tuple[str, Sequence[Column]]] | None = None
+    failure_rows: Sequence[Mapping[str, Any]] = ()
 
     def document(self) -> dict[str, Any]:
         return {

@@ -51,6 +51,8 @@ _WATCH_ONLY: Final = ("notify_group", "notify_topic", "remind")
 def _refuse_other_modes(given: Mapping[str, Any]) -> None:
     if given["without"]:
         raise UsageError("--notify cannot be combined with --without", "use --wait, and act on the exit code")
+    if given["all_contexts"]:
+        raise UsageError("--notify cannot be combined with --all-contexts", "run one watch for each context, with -C")
 
 
 def _run(session: Session, read: Poll, given: Mapping[str, Any], layout: output.Layout) -> int:

@@ -164,14 +164,18 @@ def _listing(
     mode: ReadMode | None = None,
 ) -> Command:
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
+        asks_all = bool(own.get("all_contexts"))
         if common["schema"]:
-            _print_schema(listing)
+            _print_schema(listing, of_all_contexts=asks_all)
             return None
         from logctl.cli.shell.overviews import view_to_show
         from logctl.cli.shell.session import connected
 
         layout = _layout(common)
-        with connected(target_of(common), common["timeout"]) as session:
+        if asks_all and layout.form is Format.NAME:
+            hint = "use -o csv, which has the column `context`"
+            raise UsageError("-o name cannot be combined with --all-contexts: a name does not tell its cluster", hint)
+        with connected(target_of(common), common["timeout"], has_cluster=not asks_all) as session:
             session = session._replace(shows_details=output.shows_details(layout))
             if mode and any(common[name] for name in mode.flags):
                 return mode.run(session, begin(session, **own), common | own, layout)
@@ -480,7 +484,8 @@ def _layout(common: dict[str, Any]) -> Layout:
     return Layout(common["form"], not common["no_headers"], columns, common["sort"] or "", terms)
 
 
-def _print_schema(listing: Listing) -> None:
+def _print_schema(listing: Listing, *, of_all_contexts: bool = False) -> None:
+    from logctl.admin.contexts.combined_listing import combined_listing
     from logctl.admin.listings.schema import schema_of
 
-    output.write(output.as_json(schema_of(listing)))
+    output.write(output.as_json(schema_of(combined_listing(listing) if of_all_contexts else listing)))

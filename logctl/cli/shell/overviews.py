@@ -9,7 +9,10 @@ from logctl.common.errors import UsageError
 
 def view_to_show(view: View, layout: Layout) -> View:
     """Return the view's overview for a table on a terminal, and for any table that names a column which the view lacks.
-    --columns and --no-headers otherwise keep the view, as does a sort by a column which the overview lacks."""
+    --columns and --no-headers otherwise keep the view, as does a sort by a column which the overview lacks.
+    Tables and CSV begin with the view's rows of failures."""
+    if view.failure_rows and layout.form in (Format.TABLE, Format.WIDE, Format.CSV):
+        view = view._replace(items=[*view.failure_rows, *view.items])
     if view.overview is None or layout.form not in (Format.TABLE, Format.WIDE):
         return view
     has_columns = _has_columns(view, layout)

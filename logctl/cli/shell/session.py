@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 
-from logctl.admin.contexts.session import ClusterTarget, FrontEnd, Session, open_session
+from logctl.admin.contexts.session import ClusterTarget, FrontEnd, Session, open_session, session_with
+from logctl.admin.contexts.target import ConnectionSettings
 from logctl.cli.shell.options import DEFAULT_TIMEOUT
 from logctl.cli.shell.output import Progress, note, warn
 from logctl.cli.shell.prompts import ask_unseen, choose_unseen
@@ -15,10 +17,12 @@ from logctl.common.durations import parse_timeout_s
 
 
 @contextmanager
-def connected(target: ClusterTarget, timeout: str) -> Iterator[Session]:
-    """Open the session that the common flags describe. Nothing is sent yet. Raises UsageError."""
+def connected(target: ClusterTarget, timeout: str, *, has_cluster: bool = True) -> Iterator[Session]:
+    """Open the session that the common flags describe. Nothing is sent yet. Without `has_cluster`, the target is not
+    looked up, and the session serves only to open others. Raises UsageError."""
     front_end = FrontEnd(ask_unseen, warn, announcer(), choose_unseen, waiting, note, _progress)
-    with advising(target), open_session(target, parse_timeout_s(timeout), front_end) as session:
+    opened = open_session if has_cluster else partial(session_with, ConnectionSettings(()))
+    with advising(target), opened(target, parse_timeout_s(timeout), front_end) as session:
         yield session._replace(has_chosen_timeout=timeout != DEFAULT_TIMEOUT)
 
 
