@@ -43,6 +43,7 @@ from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connection.link import Address, Link, NotOffered
 from logctl.client.deadline import Backoff, Deadline, wait_until
+from logctl.client.description import description_of
 from logctl.client.routing import Cluster, NeedsKRaft
 from logctl.common.advice import Command
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
@@ -270,7 +271,8 @@ def live_cluster(cluster: Cluster, deadline: Deadline) -> LiveCluster:
     silent = frozenset(probe_brokers(cluster, view.brokers, _share(deadline)).missing)
     facts = _broker_facts(cluster, view, deadline)._replace(silent=silent)
     if unread := view.topics.keys() - facts.minimum.keys():
-        facts = facts._replace(gaps=(unread_settings_gap(unread),))
+        is_lasting = not description_of(cluster, deadline).is_standard
+        facts = facts._replace(gaps=(unread_settings_gap(unread, is_lasting=is_lasting),))
     try:
         facts = _with_fetching_voters(cluster, facts, view.brokers, deadline)
     except LogctlError as error:

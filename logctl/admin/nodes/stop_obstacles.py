@@ -170,11 +170,11 @@ def hidden_topic_gaps(stopping: AbstractSet[int], hidden: HiddenTopics) -> list[
     return []
 
 
-def unread_settings_gap(topics: Collection[str]) -> Obstacle:
-    """Return the gap of topics for which a broker has reported no min.insync.replicas, as for a moment after their
-    creation."""
+def unread_settings_gap(topics: Collection[str], *, is_lasting: bool) -> Obstacle:
+    """Return the gap of topics without a reported min.insync.replicas. Kafka omits it for a moment after a topic's
+    creation, and some vendors always do."""
     sentence = f"{_topics_text(topics)} may refuse writes (the cluster has not reported min.insync.replicas)"
-    return Obstacle("unseen-settings", False, sentence, "repeat the check")
+    return Obstacle("unseen-settings", is_lasting, sentence, "" if is_lasting else "repeat the check")
 
 
 def quorum_gap(error: LogctlError) -> Obstacle:

@@ -8,7 +8,7 @@ import pytest
 from logctl.admin.changes.hidden_topics import HiddenTopics
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.nodes.rolling import RollingFacts
-from logctl.admin.nodes.stop_obstacles import is_worth_waiting, quorum_gap, verdict_of
+from logctl.admin.nodes.stop_obstacles import is_worth_waiting, quorum_gap, unread_settings_gap, verdict_of
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.client.connection.link import NotOffered
 from logctl.common.errors import AccessDenied, OperationFailed
@@ -77,6 +77,7 @@ SOUND = RollingFacts(1, {"a": 2}, frozenset({1, 2, 3}))
         ({"minimum": {"a": UNREADABLE}}, False),
         ({"hidden": HiddenTopics({"secret": {1}}, listed_by={1, 2, 3})}, False),
         ({"hidden": HiddenTopics(is_complete=False)}, False),
+        ({"gaps": (unread_settings_gap(["a"], is_lasting=True),)}, False),
         ({"gaps": (quorum_gap(NotOffered("no such API")),)}, False),
         ({"gaps": (quorum_gap(AccessDenied("denied")),)}, False),
         ({"gaps": (quorum_gap(OperationFailed("an election")),)}, True),
