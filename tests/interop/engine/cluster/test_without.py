@@ -6,13 +6,19 @@ librdkafka judges: a write with acks=all to every partition, and a change of a s
 import os
 import random
 from collections import Counter
+from collections.abc import Callable
+from contextlib import ExitStack
+from typing import NamedTuple
 
 import pytest
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
-from support.clusters.apache import apache_cluster
-from support.clusters.data_folder import DataFolder
-from support.clusters.local_cluster import several_up
+from support.clusters.apache import new_apache_node
+from support.clusters.real_cluster import running_nodes, start_together
+from support.command_runner import run_command
+from support.waiting import wait_until
+
+from logctl.common.identifiers import new_cluster_id
 
 NODES = (1, 2, 3, 4, 5)
 RACKS = {1: "a", 2: "b", 3: "c", 4: "b", 5: "c"}
@@ -23,18 +29,46 @@ PATIENCE_S = 15
 pytestmark = [pytest.mark.timeout(900), pytest.mark.xdist_group("without")]
 
 
+class Site(NamedTuple):
+    """Five voters with their racks. `start` starts a list of nodes together."""
+
+    nodes: dict
+    start: Callable
+
+    @property
+    def address(self):
+        return ",".join(node.address for node in self.nodes.values())
+
+    def admin(self, *words, code=0):
+        done = run_command(*words, "-b", self.address)
+        assert code in (None, done.code), done.out + done.err
+        return done
+
+
+def start_apache(nodes):
+    for node in nodes:
+        node.format()
+        node.launch()
+    wait_until(lambda: all(node.answers() for node in nodes), "Apache Kafka to start", 300)
+
+
 @pytest.fixture(scope="module", params=["logctl", pytest.param("apache", marks=pytest.mark.java)])
-def folder(request, tmp_path_factory):
-    folder = DataFolder(tmp_path_factory.mktemp("without"))
-    is_ours = request.param == "logctl"
-    running = several_up(folder.path, {}, 5) if is_ours else apache_cluster(folder.path, {}, nodes=5, heap="256m")
-    with running as folder.address:
-        try:
-            for node, rack in RACKS.items():
-                folder.admin("node", "restart", node, "-c", f"broker.rack={rack}", "--data", folder.path, "-y")
-            yield folder
-        finally:
-            folder.manage("down")  # restarted nodes outlive the command that started the cluster
+def site(request, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("without")
+    own = {node: {"broker.rack": rack, "broker.session.timeout.ms": "9000"} for node, rack in RACKS.items()}
+    if request.param == "logctl":
+        with running_nodes(folder, len(NODES), settings_of=own) as nodes:
+            yield Site(nodes, start_together)
+        return
+    nodes = {number: new_apache_node(folder / str(number), own[number], heap="256m") for number in NODES}
+    cluster_id = new_cluster_id()
+    voters = ",".join(f"{number}@{node.host}:{node.controller_port}" for number, node in nodes.items())
+    with ExitStack() as at_the_end:
+        for number, node in nodes.items():
+            node.node_id, node.cluster_id, node.voters = number, cluster_id, voters
+            at_the_end.callback(node.kill)
+        start_apache(list(nodes.values()))
+        yield Site(nodes, start_apache)
 
 
 def refused_writes(address, topics):
@@ -64,8 +98,8 @@ def changes_metadata(address, topic):
     return True
 
 
-def answer(folder, word, *options):
-    done = folder.admin("cluster", "health", "--without", word, "-o", "json", *options, code=None)
+def answer(site, word, *options):
+    done = site.admin("cluster", "health", "--without", word, "-o", "json", *options, code=None)
     found = done.json["clusters"][0]["without"]
     assert done.code == (found["verdict"] != "safe"), done.out
     return found
@@ -86,32 +120,36 @@ def random_layout(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_answer_agrees_with_the_stop(folder, seed):
+def test_the_answer_agrees_with_the_stop(site, seed):
     topics, minimums, down, word = random_layout(seed)
+    site.admin("cluster", "health", "lagging-quorum", "missing-brokers", "--wait", "--timeout", "2m")
     for name, assignment in topics.items():
         replicas = ",".join(":".join(map(str, brokers)) for brokers in assignment)
         minimum = f"min.insync.replicas={minimums[name]}"
-        folder.admin("topic", "create", name, "--replica-assignment", replicas, "--config", minimum, "-y")
-    assert not refused_writes(folder.address, topics)
+        site.admin("topic", "create", name, "--replica-assignment", replicas, "--config", minimum, "-y")
+    assert not refused_writes(site.address, topics)
+    stopped = []
     try:
         if down:
-            folder.manage("node", "stop", down, "--blocking")
-        before, found = refused_writes(folder.address, topics), answer(folder, word)
+            stopped.append(site.nodes[down])
+            stopped[-1].stop()
+        before, found = refused_writes(site.address, topics), answer(site, word)
         named = [node for node in NODES if f"rack={RACKS[node]}" == word or str(node) in word.split(",")]
         assert found["nodes"] == named
-        if running := [node for node in named if node != down]:
-            folder.manage("node", "stop", *running, "--blocking")
+        for node in {*named} - {down}:
+            stopped.append(site.nodes[node])
+            stopped[-1].stop()
         keeps_quorum = all(entry["kind"] != "no-majority" for entry in found["obstacles"])
-        assert changes_metadata(folder.address, min(topics)) == keeps_quorum
+        assert changes_metadata(site.address, min(topics)) == keeps_quorum
         if keeps_quorum:  # otherwise no leader moves, and any partition may fail
-            after = refused_writes(folder.address, topics)
+            after = refused_writes(site.address, topics)
             assert after - before <= partitions_of(found, "offline", "unwritable") <= after
             assert partitions_of(found, "unwritable") <= after - before
             assert partitions_of(found, "below-minimum") <= before
     finally:
-        folder.manage("up", "--detach", "--timeout", "3m")
-    folder.admin("cluster", "health", "under-replicated", "lagging-quorum", "--wait", "--timeout", "2m")
-    later = answer(folder, word, "--wait", "--timeout", "2m")["verdict"]
+        site.start(stopped)
+    site.admin("cluster", "health", "under-replicated", "lagging-quorum", "--wait", "--timeout", "2m")
+    later = answer(site, word, "--wait", "--timeout", "2m")["verdict"]
     if found["verdict"] == "never" or down not in named:
         assert later == ("never" if found["verdict"] == "never" else "safe")
-    folder.admin("topic", "delete", *topics, "-y")
+    site.admin("topic", "delete", *topics, "-y")
