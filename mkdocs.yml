@@ -30,6 +30,7 @@ nav:
       - getting-started/dashboard.md
   - Guides:
       - guides/existing-cluster.md
+      - guides/take-over.md
       - guides/troubleshooting.md
       - guides/tunnels.md
       - guides/hosted.md
@@ -94,6 +95,7 @@ nav:
           - reference/dashboard.md
           - reference/health.md
           - reference/review.md
+          - reference/past-changes.md
           - reference/notifications.md
           - reference/lag.md
           - reference/history.md

@@ -1,8 +1,9 @@
 name: weekly-health-report
 description: |
-  Report the health of the cluster and its groups, the brokers' disk usage, and the largest topics. Changes nothing.
+  Report the week in Markdown: faults, risks, changes, the growth of topics, and when the disks fill. Changes nothing.
 
-  Each fault gets one line, for its root cause. The exit code is 0 whatever the report finds, unless `fail_on` is set.
+  The report goes to stdout. Each fault gets one line, for its root cause. The exit code is 0 whatever the report finds,
+  unless `fail_on` is set.
 parameters:
   fail_on:
     type: text
@@ -11,39 +12,54 @@ parameters:
     choices: [never, critical, warning]
 steps:
   - name: count brokers, topics and partitions
-    tell: >-
-      Cluster ${cluster.id}: ${size(brokers)} broker${size(brokers) == 1 ? '' : 's'},
-      ${size(topics)} topic${size(topics) == 1 ? '' : 's'},
-      ${size(partitions)} partition${size(partitions) == 1 ? '' : 's'}
-  # Joins four lists, whose entries are printed one per line.
+    tell: |-
+      # Weekly report of cluster ${markdown(cluster.id)}
+
+      On ${time_text(now_ms).split('T')[0]} the cluster has ${size(brokers)} broker${size(brokers) == 1 ? '' : 's'}, ${
+        size(topics)} topic${size(topics) == 1 ? '' : 's'} and ${
+        size(partitions)} partition${size(partitions) == 1 ? '' : 's'}.
+  # Each of the next steps joins lists, whose entries are printed one per line.
   - name: list the faults
     tell: >-
-      ${known_causes.filter(c, c.severity != 'info' || !c.repeats_finding)
-        .map(c, (c.muted_until_ms == null ? c.severity : 'muted') + ': ' + c.subject + ': ' + c.summary)
-      + health.filter(h, h.offered && !h.has_cause)
-        .map(h, h.severity + ': ' + h.subject + ': ' + h.sentence + ' (health check ' + h.check + ')')
-      + (size(known_causes) > 0 || health.exists(h, h.offered) ? [] : ['No finding'])
+      ${['', '## Faults', '']
+      + known_causes.filter(c, c.severity != 'info' || !c.repeats_finding)
+        .map(c, '- ' + (c.muted_until_ms == null ? c.severity : 'muted') + ': ' + markdown(c.subject + ': ' + c.summary))
+      + health.filter(h, h.offered && !h.has_cause && h.check != 'no-spare-replica')
+        .map(h, '- ' + h.severity + ': ' + markdown(h.subject + ': ' + h.sentence) + ' (health check ' + h.check + ')')
+      + (size(known_causes) > 0 || health.exists(h, h.offered && h.check != 'no-spare-replica') ? [] : ['- No finding'])
       + (health.all(h, h.offered) ? []
-        : ['This cluster does not offer all health checks; see `logctl cluster health`'])}
-  - name: list the brokers
-    for_each: broker
-    steps:
-      - name: show broker ${broker.id}
-        tell: >-
-          Broker ${broker.id}: leads ${broker.leaders} partition${broker.leaders == 1 ? '' : 's'},
-          ${broker.replicas >= broker.leaders ? 'holds ' + string(broker.replicas) +
-          (broker.replicas == 1 ? ' replica' : ' replicas') : 'replicas unknown'},
-          disk ${broker.disk_used == null ? 'unknown' : string(int(broker.disk_used * 100.0 + 0.5)) + '% full'}
-  - name: list the largest topics
-    for_each: topic
-    order: largest first
-    where: topic.large
-    steps:
-      - name: show topic ${topic.name}
-        tell: >-
-          Topic ${topic.name}:
-          ${topic.size_bytes >= 1000000 ? string(topic.size_bytes / 1000000) + ' MB' :
-          string((topic.size_bytes + 999) / 1000) + ' kB'} on all brokers
+        : ['- This cluster does not offer all health checks; see `logctl cluster health`'])}
+  - name: list the risks
+    tell: >-
+      ${['', '## Risks', '']
+      + review.filter(f, !f.unchecked)
+        .map(f, '- ' + (f.muted_until_ms == null ? f.severity : 'muted') + ': ' + markdown(f.title + ': ' + f.detail)
+          + ' (review check ' + f.kind + ')')
+      + (review.exists(f, !f.unchecked) ? [] : ['- No risk was found'])
+      + review.filter(f, f.unchecked).map(f, '- not fully checked: ' + markdown(f.detail)).distinct()}
+  - name: list the changes
+    tell: >-
+      ${['', '## Changes', '', recent_changes.summary, '']
+      + recent_changes.lines.map(line, '- ' + markdown(line))
+      + (size(recent_changes.lines) == 0 ? [] : [''])
+      + recent_changes.notes.map(note, markdown(note))}
+  - name: forecast the disks
+    tell: >-
+      ${['', '## Disks', '']
+      + brokers.map(b, '- Broker ' + string(b.id) + ': leads ' + string(b.leaders)
+        + (b.leaders == 1 ? ' partition, ' : ' partitions, ')
+        + (b.replicas < b.leaders ? 'replicas unknown'
+          : 'holds ' + string(b.replicas) + (b.replicas == 1 ? ' replica' : ' replicas'))
+        + ', disk ' + (b.disk_used == null ? 'unknown' : string(int(b.disk_used * 100.0 + 0.5)) + '% full'))
+      + volumes.map(v, '- Volume of ' + markdown(v.sentence)
+        + (size(v.not_forecast) == 0 ? '' : '; not forecast: ' + markdown(v.not_forecast.join('; '))))}
+  - name: list the largest and the busiest topics
+    tell: >-
+      ${['', '## Largest and busiest topics', '',
+        '| Topic | On all brokers | Written a day | Measured over |', '| --- | ---: | ---: | ---: |']
+      + topic_growth.filter(t, t.size_rank <= 10 || t.write_rank <= 10).map(t, '| ' + markdown(t.name)
+        + ' | ' + size_text(t.disk_bytes) + ' | ' + size_text(t.written_bytes_per_day)
+        + ' | ' + duration_text(t.period_ms) + ' |')}
   - name: no fault is severe enough to fail the run
     when: fail_on != 'never'
     check: >-

@@ -26,6 +26,7 @@ from logctl.admin.nodes.cluster_listing import FeatureItem
 from logctl.admin.nodes.cluster_listing import QuorumItem
 from logctl.admin.nodes.listing import DescribedNode
 from logctl.admin.nodes.listing import ListedNode
+from logctl.admin.past_changes.listing import ListedChange
 from logctl.admin.playbooks.listings import ListedPlaybook
 from logctl.admin.playbooks.listings import PlaybookRunItem
 from logctl.admin.quotas.client_listing import ListedClient
@@ -33,6 +34,8 @@ from logctl.admin.quotas.listing import DescribedQuota
 from logctl.admin.quotas.listing import ExplainedLimit
 from logctl.admin.quotas.listing import ListedQuota
 from logctl.admin.remote.drift_listing import MachineDifference
+from logctl.admin.review.findings import ReviewFinding
+from logctl.admin.state.diff_listing import ClusterComparison
 from logctl.admin.streams.listing import DescribedApplication
 from logctl.admin.streams.listing import ListedApplication
 from logctl.admin.tier.listing import ListedTier
@@ -46,6 +49,7 @@ from logctl.admin.topics.listing import SizedTopic
 from logctl.admin.topics.logdir_listing import HeldReplica
 from logctl.admin.topics.logdir_listing import ListedLogDir
 from logctl.admin.topics.partition_listing import ListedPartition
+from logctl.admin.topics.stats_listing import TopicStats
 from logctl.admin.transactions.listing import ActiveProducer
 from logctl.admin.transactions.listing import DescribedTransaction
 from logctl.admin.transactions.listing import HangingTransaction
@@ -81,6 +85,7 @@ __all__ = [
     "ApiItem",
     "BackupFault",
     "CapabilityItem",
+    "ClusterComparison",
     "ClusterInfo",
     "ConnectCluster",
     "ConnectorOffset",
@@ -104,6 +109,7 @@ __all__ = [
     "ListedAccountItem",
     "ListedAcl",
     "ListedApplication",
+    "ListedChange",
     "ListedClient",
     "ListedCompaction",
     "ListedConnector",
@@ -144,11 +150,13 @@ __all__ = [
     "PlaybookRunItem",
     "PluginSetting",
     "QuorumItem",
+    "ReviewFinding",
     "SettingItem",
     "ShownPlan",
     "SizedTopic",
     "TopicInStore",
     "TopicPoint",
+    "TopicStats",
     "TranslatedOffset",
     "VerifiedCopy",
     "VerifiedTier",

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -48,9 +49,22 @@ COMMANDS: Final = {
     "group lag": "group lag",
     "group lag, summary": "group lag --summary",
     "health": "cluster health",
+    "without": "cluster health --without 2",
+    "review": "cluster review",
+    "changes": "cluster changes",
+    "forecast": "logdir list",
+    "topic use": f"topic describe {TOPIC} --usage",
+    "partition sizes": "partition list --usage",
+    "topic stats": f"topic stats {TOPIC}",
+    "size by prefix": "topic size --by prefix",
+    "state diff": "state diff --to-context same",
+    "weekly report": "playbook run weekly-health-report",
 }
 GOALS: Final = {"state export": 0.4, "state plan": 0.5, "group lag": 0.6}
 """The CPU time on the large cluster, relative to commit 112869e2."""
+ANSWERS: Final = list(COMMANDS)[list(COMMANDS).index("without") : -1]
+ANSWER_CPU_S: Final = 3.0
+"""The goal for each answer on the large cluster. Every run begins without a stored history of changes."""
 
 COUNTING_LOGCTL: Final = """
 import atexit, sys
@@ -97,6 +111,8 @@ def main() -> None:
     for name, (own, *others) in by_size.get("large", {}).items():
         if name in GOALS and others:
             print(verdict(f"{name}: CPU ratio", own.cpu_s / others[0].cpu_s, GOALS[name]))
+        if name in ANSWERS:
+            print(verdict(f"{name}: CPU s", own.cpu_s, ANSWER_CPU_S))
 
 
 def measure(size: str, options: argparse.Namespace) -> Runs:
@@ -107,12 +123,13 @@ def measure(size: str, options: argparse.Namespace) -> Runs:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="logctl-shared-")))
         os.environ.update(XDG_STATE_HOME=f"{folder}/state", XDG_CONFIG_HOME=f"{folder}/config")
         bootstrap = options.bootstrap or stack.enter_context(running_shared_cluster(folder, size)).bootstrap
+        subprocess.run([*programs["own"], "context", "add", "same", "-b", bootstrap], capture_output=True, check=True)
         for name in options.only or COMMANDS:
             print(f"{size}: {name}", file=sys.stderr)
             if name == "state plan" and "state export" not in medians:
                 run(programs["own"], "state export", bootstrap, folder)
             runs = {program: [] for program in programs}
-            for number in range(3 if size == "large" and name in GOALS else 1):
+            for number in range(3 if size == "large" and name in (*GOALS, *ANSWERS) else 1):
                 for program in in_turn(programs, number):
                     runs[program].append(run(programs[program], name, bootstrap, folder))
             medians[name] = list(map(median_low, runs.values()))
@@ -123,13 +140,14 @@ def run(program: list[str], name: str, bootstrap: str, folder: Path) -> Run:
     """Run a command with an empty cache, and keep its output in the folder."""
     path, before_s = folder / f"{name.replace(' ', '-')}.out", process.children_cpu_s()
     variables = os.environ | {"LOGCTL_BOOTSTRAP_SERVER": bootstrap, "XDG_CACHE_HOME": tempfile.mkdtemp(dir=folder)}
+    shutil.rmtree(folder / "state" / "logctl" / "changes", ignore_errors=True)
     with path.open("w") as out:
         command = [*program, *COMMANDS[name].split()]
         ended = subprocess.run(
             command, stdout=out, stderr=subprocess.PIPE, text=True, cwd=folder, env=variables, check=False
         )
     lines = path.read_bytes().count(b"\n")
-    if ended.returncode and not (name == "health" and lines):  # health reports the stuck groups
+    if ended.returncode and not (name in ("health", "without") and lines):  # the cluster has faults
         print(f"FAILED with exit code {ended.returncode}: {name}, by {program[0]}\n{ended.stderr}")
     return Run(process.children_cpu_s() - before_s, lines, ended.stderr)
 

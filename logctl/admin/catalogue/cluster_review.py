@@ -25,6 +25,7 @@ def _findings(session: Session) -> list[Any]:
 @read(
     REVIEW,
     example="--fail-on warning\nsingle-replicas broad-acls",
+    all_contexts=True,
     fact=SessionFact("review", ReviewFinding, _findings),
 )
 def review(

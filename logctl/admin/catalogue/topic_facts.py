@@ -102,6 +102,8 @@ class TopicGrowthFacts(TypedDict):
         int | None, "mean bytes written a day, for one copy and before retention deletes any; null: unknown"
     ]
     period_ms: Annotated[int, "the time of which that is the mean: 7 days, or less if the records cover less"]
+    size_rank: Annotated[int, "1 for the topic that takes the most disk space"]
+    write_rank: Annotated[int, "1 for the topic with the most bytes written a day"]
 
 
 def _growth_facts(session: Session) -> list[TopicGrowthFacts]:

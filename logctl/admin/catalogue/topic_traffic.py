@@ -177,7 +177,8 @@ def sums_view(session: Session, view: View, grouping: Grouping, rates: Mapping[s
 
 
 def topic_growth(session: Session) -> list[TopicGrowthFacts]:
-    """Return each topic's size and its writes of the last week. A figure that cannot be read is None."""
+    """Return each topic's size and its writes of the last week, the largest topic first. A figure that cannot be
+    read is None."""
     from logctl.admin.topics.sizes import Sizes, topic_sizes
     from logctl.admin.topics.topics import TopicSelection, list_topics
     from logctl.client.connection.link import NotOffered
@@ -188,6 +189,9 @@ def topic_growth(session: Session) -> list[TopicGrowthFacts]:
     except AccessDenied, NotOffered:
         found, topics = Sizes([], {}, None), list_topics(session.cluster, TopicSelection(), session.deadline).topics
     sizes, (rates, spans_ms, _) = {size.name: size for size in found.topics}, topic_rates(session, found, 7 * _DAY_MS)
+    topics = sorted(topics, key=lambda topic: -sizes[topic.name].all_bytes if topic.name in sizes else 0)
+    busiest = sorted((topic.name for topic in topics), key=lambda name: -rates.get(name, 0))
+    write_ranks = {name: rank for rank, name in enumerate(busiest, 1)}
     return [
         {
             "name": topic.name,
@@ -196,7 +200,9 @@ def topic_growth(session: Session) -> list[TopicGrowthFacts]:
             "disk_bytes": size.all_bytes if size and size.complete else None,
             "written_bytes_per_day": round(rates[topic.name] * _DAY_MS / 1000) if topic.name in rates else None,
             "period_ms": spans_ms.get(topic.name, 7 * _DAY_MS),
+            "size_rank": rank,
+            "write_rank": write_ranks[topic.name],
         }
-        for topic in topics
+        for rank, topic in enumerate(topics, 1)
         for size in [sizes.get(topic.name)]
     ]

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Literal
 from logctl.api.commands import Commands
 from logctl.api.plans import Plan
 from logctl.api.results import Rows
-from logctl.api.values import OMITTED, Duration, File, Names, Numbers, Settings
+from logctl.api.values import OMITTED, Duration, File, Names, Numbers, Settings, Time
 
 if TYPE_CHECKING:
     from logctl.api import rows
@@ -16,22 +16,43 @@ if TYPE_CHECKING:
 class ClusterCommands(Commands):
     """Show a cluster's health, clients, metadata quorum, features and APIs; change features and voters."""
 
-    def info(self) -> Rows[rows.ClusterInfo]:
-        """Show the cluster id, the controller, the nodes, and the number of topics and partitions.
+    def changes(
+        self,
+        *,
+        since: Time | None = None,
+        until: Time | None = None,
+        topic: Names = OMITTED,
+        principal: Names = OMITTED,
+        kind: Names = OMITTED,
+        folder: File | None = None,
+        controller_config: File | None = None,
+    ) -> Rows[rows.ListedChange]:
+        """Show what has changed, by any tool, with old and new values, and the brokers that left and returned.
 
-        Returns the rows of `logctl cluster info`.
+        Returns the rows of `logctl cluster changes`.
+
+        Args:
+            since: Begin this long ago, such as 12h, or at a time. Default: 24h, or all of a folder.
+            until: End this long ago, or at a time. Default: now.
+            topic: Only changes of this topic or pattern, and of ACLs for it.
+            principal: Only the ACLs, quotas, passwords and tokens of this user.
+            kind: Only this kind: topic, broker, acl, quota, user, token, group, client-metrics, feature.
+            folder: Read this copy of a node's folder __cluster_metadata-0, and no cluster.
+            controller_config: Client properties for the controller listener, if its login differs.
         """
-        return self._read("cluster info", locals())
+        return self._read("cluster changes", locals())
 
     def health(
         self,
         checks: Names = OMITTED,
         *,
+        without: Names = OMITTED,
         wait: bool = False,
         full: int = 85,
         transaction_age: Duration = "5m",
         max_silence: Names = OMITTED,
         fail_on: Literal["warning"] | None = None,
+        all_contexts: bool = False,
     ) -> Rows[rows.Health]:
         """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, moves,
         transactions.
@@ -40,15 +61,42 @@ class ClusterCommands(Commands):
 
         Args:
             checks: Names of the health checks to run. Default: all.
-            wait: Repeat the checks until the cluster is healthy or --timeout expires.
+            without: Tell only whether these nodes, or the brokers of this rack, can stop now.
+            wait: Repeat the checks until the cluster is healthy, or the nodes can stop, or --timeout expires.
             full: Disk usage in percent at which a volume counts as nearly full. From 85 up, a volume with ample room
                 for the cluster's data is only noted.
             transaction_age: Report transactions that block read_committed consumers and are at least this old.
             max_silence: Report stopped producers: warn if this topic, or a topic that matches this pattern, has had no
                 write for so long, as in orders=10m.
             fail_on: Also exit with code 1 for any problem that is not muted, such as a stalled group.
+            all_contexts: Ask the clusters of all contexts, in parallel.
         """
         return self._read("cluster health", locals())
+
+    def review(
+        self,
+        checks: Names = OMITTED,
+        *,
+        fail_on: Literal["warning"] | None = None,
+        all_contexts: bool = False,
+    ) -> Rows[rows.ReviewFinding]:
+        """Find risky settings, replica layouts, ACLs and quotas, and topics that break the site's rules.
+
+        Returns the rows of `logctl cluster review`.
+
+        Args:
+            checks: Names of the checks to run. Default: all.
+            fail_on: Exit with code 1 for a warning or a critical finding that is not muted.
+            all_contexts: Ask the clusters of all contexts, in parallel.
+        """
+        return self._read("cluster review", locals())
+
+    def info(self) -> Rows[rows.ClusterInfo]:
+        """Show the cluster id, the controller, the nodes, and the number of topics and partitions.
+
+        Returns the rows of `logctl cluster info`.
+        """
+        return self._read("cluster info", locals())
 
     def clients(
         self,

@@ -97,6 +97,7 @@ class GroupCommands(Commands):
         time: bool | None = None,
         for_: Duration | None = None,
         patience: Duration | None = None,
+        all_contexts: bool = False,
     ) -> Rows[rows.LaggingGroup]:
         """Show the lag of groups in records and in time, and whether the groups keep up.
 
@@ -120,6 +121,7 @@ class GroupCommands(Commands):
             patience: How long an offset may stand still before it is stalled, or a transaction stay open before it
                 blocks. Default: 90s or 2.5 of the group's commit intervals; 30s if the consumer reads its other
                 partitions.
+            all_contexts: Ask the clusters of all contexts, in parallel.
         """
         return self._read("group lag", locals())
 

@@ -21,7 +21,7 @@ class LogdirCommands(Commands):
         *,
         broker: Numbers = OMITTED,
     ) -> Rows[rows.ListedLogDir]:
-        """List each broker's log directories, with the size of their replicas and the usage of their volumes.
+        """List each broker's log directories, with the usage of their volumes and when these will be full.
 
         Returns the rows of `logctl logdir list`.
 

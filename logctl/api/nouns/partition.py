@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from logctl.api.commands import Commands
 from logctl.api.plans import Plan
 from logctl.api.results import Rows
-from logctl.api.values import OMITTED, File, Names
+from logctl.api.values import OMITTED, File, Names, Time
 
 if TYPE_CHECKING:
     from logctl.api import rows
@@ -28,8 +28,10 @@ class PartitionCommands(Commands):
         no_preferred_leader: bool = False,
         leader: int | None = None,
         exclude_internal: bool = False,
+        usage: bool | None = None,
+        since: Time | None = None,
     ) -> Rows[rows.ListedPartition]:
-        """List partitions with their leaders, replicas and faults.
+        """List partitions with their leaders, replicas, sizes, write rates and faults.
 
         Returns the rows of `logctl partition list`.
 
@@ -43,6 +45,9 @@ class PartitionCommands(Commands):
             no_preferred_leader: List only partitions not led by their preferred replica.
             leader: List only partitions that this broker leads.
             exclude_internal: Leave out internal topics, such as __consumer_offsets.
+            usage: Show each partition's size and write rate. Default: unless faults are selected; in a table, only on a
+                terminal and with headers.
+            since: Show the mean write rates since this time. Default: 1h.
         """
         return self._read("partition list", locals())
 

@@ -2,15 +2,49 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from logctl.api.exports import StateExport
 from logctl.api.plans import Plan
+from logctl.api.results import Rows
 from logctl.api.values import OMITTED, Files, Names, Settings, Size
+
+if TYPE_CHECKING:
+    from logctl.api import rows
 
 
 class StateCommands(StateExport):
-    """Making a cluster what state files declare."""
+    """Making a cluster what state files declare, and comparing two clusters."""
+
+    def diff(
+        self,
+        *,
+        to_context: str,
+        kind: Names = OMITTED,
+        topic: Names = OMITTED,
+        principal: Names = OMITTED,
+        quota: Names = OMITTED,
+        user: Names = OMITTED,
+        subject: Names = OMITTED,
+        connector: Names = OMITTED,
+        exit_code: bool = False,
+    ) -> Rows[rows.ClusterComparison]:
+        """Compare the topics, ACLs, quotas, users, schemas and connectors of two clusters.
+
+        Returns the rows of `logctl state diff`.
+
+        Args:
+            to_context: Compare with the cluster of this context.
+            kind: Compare only these resources: topics, acls, quotas, users, schemas or connectors.
+            topic: Compare only the topics that match this pattern.
+            principal: Compare only the ACLs of principals that match this pattern.
+            quota: Compare only the quotas that match this pattern, such as 'user=app-*'.
+            user: Compare only the SCRAM users that match this pattern.
+            subject: Compare only the schemas of subjects that match this pattern.
+            connector: Compare only the connectors that match this pattern.
+            exit_code: Exit with code 3 if the clusters differ.
+        """
+        return self._read("state diff", locals())
 
     def apply(
         self,

@@ -57,7 +57,8 @@ class TopicCommands(Commands):
         if_exists: bool = False,
         usage: bool | None = None,
     ) -> Rows[rows.DescribedTopic]:
-        """Show topics with their owner, size, last write, readers, settings, and every partition's leader and replicas.
+        """Show topics with their owner, size, readers, writers, access, settings, and each partition's leader and
+        replicas.
 
         Returns the rows of `logctl topic describe`.
 
@@ -72,8 +73,9 @@ class TopicCommands(Commands):
             under_min_isr_partitions: Show only partitions with fewer in-sync replicas than min.insync.replicas.
             at_min_isr_partitions: Show only partitions with exactly min.insync.replicas in-sync replicas.
             if_exists: Do not fail if a topic does not exist.
-            usage: Show each topic's size, records, last write, retention and readers. Default: for up to 20 topics,
-                unless partitions are selected; in a table, only on a terminal and with headers.
+            usage: Show each topic's size, records, last write, retention, readers, writers, and who may read and write.
+                Default: for up to 20 topics, unless partitions are selected; in a table, only on a terminal and with
+                headers.
         """
         return self._read("topic describe", locals())
 
@@ -84,6 +86,10 @@ class TopicCommands(Commands):
         regex: Names | None = None,
         exclude_internal: bool = False,
         by_broker: bool = False,
+        by: Literal["prefix", "owner"] | None = None,
+        prefixes: Names = OMITTED,
+        depth: int | None = None,
+        since: Time | None = None,
     ) -> Rows[rows.SizedTopic]:
         """Show the size of topics, and the disk space that all their replicas use.
 
@@ -94,8 +100,38 @@ class TopicCommands(Commands):
             regex: Select topics by name or regular expression, as in Apache Kafka's tools.
             exclude_internal: Leave out internal topics, such as __consumer_offsets.
             by_broker: Show the size of each topic on each broker.
+            by: Add up topics, partitions, sizes and write rates by the prefix of the name, or by the owner.
+            prefixes: Add up the topics by these prefixes; the longest match counts.
+            depth: The number of parts of a name that make its prefix. Default: 1.
+            since: Show the mean write rates since this time. Default with --by: 1d.
         """
         return self._read("topic size", locals())
+
+    def stats(
+        self,
+        topic: str,
+        *,
+        since: Time | None = None,
+        max_messages: int = 10000,
+        max_bytes: Size = "32MiB",
+        decode_key: bool = False,
+        key_schema_file: str | None = None,
+        key_format: Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"] | None = None,
+    ) -> Rows[rows.TopicStats]:
+        """Show a topic's skew across partitions, its hottest keys, its share of tombstones and its record sizes.
+
+        Returns the rows of `logctl topic stats`.
+
+        Args:
+            topic: The topic's name.
+            since: Examine the records since this time. Default: 1h, or all records if none is so recent.
+            max_messages: Sample at most this number of records.
+            max_bytes: End the sample at this size, fetched or uncompressed.
+            decode_key: Decode keys by their schema ids, as `record consume` does.
+            key_schema_file: Decode keys with this schema.
+            key_format: The format in which keys are read.
+        """
+        return self._read("topic stats", locals())
 
     def history(
         self,
@@ -105,7 +141,7 @@ class TopicCommands(Commands):
         until: Time | None = None,
         step: Duration | None = None,
     ) -> Rows[rows.TopicPoint]:
-        """Show how many records a second were written to a topic over time.
+        """Show how many records a second were written to a topic over time, with the changes of the topic.
 
         Returns the rows of `logctl topic history`.
 

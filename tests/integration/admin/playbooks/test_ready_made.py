@@ -55,8 +55,12 @@ def test_the_health_report_names_checks_and_small_topics(shell: PlaybookShell, t
         shell("record", "produce", "small", str(tmp_path / "records"), "-b", node.address)
         report = shell("playbook", "run", "weekly-health-report", "-b", node.address).out
     assert "(health check forgotten-throttles)\n" in report
-    assert report.count("no reassignment is running") == 1
-    assert "Topic small: " in report
+    sections = dict(part.split("\n", 1) for part in report.split("\n## ")[1:])
+    assert sections["Faults"].count("no reassignment is running") == 1
+    assert "(review check forgotten-throttles)" in sections["Risks"]
+    assert "topic small created: 1 partition" in sections["Changes"]
+    assert "- Volume of broker 1 " in sections["Disks"]
+    assert "| small | " in sections["Largest and busiest topics"]
     assert "leads 1 partition, holds 1 replica," in report
 
 
