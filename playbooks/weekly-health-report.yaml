@@ -24,9 +24,9 @@ steps:
       ${['', '## Faults', '']
       + known_causes.filter(c, c.severity != 'info' || !c.repeats_finding)
         .map(c, '- ' + (c.muted_until_ms == null ? c.severity : 'muted') + ': ' + markdown(c.subject + ': ' + c.summary))
-      + health.filter(h, h.offered && !h.has_cause && h.check != 'no-spare-replica')
+      + health.filter(h, h.offered && !h.has_cause && !(h.check in ['single-replicas', 'no-spare-replica']))
         .map(h, '- ' + h.severity + ': ' + markdown(h.subject + ': ' + h.sentence) + ' (health check ' + h.check + ')')
-      + (size(known_causes) > 0 || health.exists(h, h.offered && h.check != 'no-spare-replica') ? [] : ['- No finding'])
+      + (size(known_causes) > 0 || health.exists(h, h.offered && !(h.check in ['single-replicas', 'no-spare-replica'])) ? [] : ['- No finding'])
       + (health.all(h, h.offered) ? []
         : ['- This cluster does not offer all health checks; see `logctl cluster health`'])}
   - name: list the risks
@@ -60,7 +60,7 @@ steps:
       + topic_growth.filter(t, t.size_rank <= 10 || t.write_rank <= 10).map(t, '| ' + markdown(t.name)
         + ' | ' + size_text(t.disk_bytes) + ' | ' + size_text(t.written_bytes_per_day)
         + ' | ' + duration_text(t.period_ms) + ' |')}
-  - name: no fault is severe enough to fail the run
+  - name: apply fail_on
     when: fail_on != 'never'
     check: >-
       !known_causes.exists(c, c.muted_until_ms == null && c.severity in ['critical', fail_on])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -11,12 +11,16 @@ from logctl.admin.acls.consequences import read_acls
 from logctl.admin.changes.hidden_topics import hidden_text, read_hidden_topics
 from logctl.admin.contexts.inventory import listed_nodes
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.hidden import hidden_groups
-from logctl.admin.health.causes.backlogs import BacklogReader
+from logctl.admin.groups.lag_figures import AgePrecision, PartitionLag
+from logctl.admin.groups.lag_reading import lag_of_groups
+from logctl.admin.groups.offset_expiry import ExpiryReader
+from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.hooks import BacklogFilter
 from logctl.admin.health.causes.mutes import mutes_at
-from logctl.admin.health.causes.retention import tiered_sizes
+from logctl.admin.health.causes.retention import read_retention, tiered_sizes
 from logctl.admin.health.causes.shared_samples import SharedSampler
 from logctl.admin.journal.team_topics import RULES_TOPIC, TEAM_TOPICS
 from logctl.admin.listings.wording import with_noun
@@ -34,14 +38,14 @@ from logctl.admin.topics.idle_topics import idle_topics
 from logctl.admin.topics.topic_usage import topic_usage
 from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.configs import broker_settings, settings_from, topic_configs
-from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.partition_offsets import edges, spots_at
 from logctl.client.admin.users import list_users
 from logctl.client.connection.link import NotOffered
-from logctl.client.deadline import now_ms
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.description import Trait, has_trait
 from logctl.client.names import legal
 from logctl.client.reading import all_together, one_reading
-from logctl.client.routing import NeedsKRaft
+from logctl.client.routing import Cluster, NeedsKRaft
 from logctl.common.collector import collector_paused
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.local import known_folders
@@ -214,8 +218,10 @@ class _FactReader:
 
     def _groups(self) -> None:
         self._require_brokers()
-        cluster, deadline, reader = self._cluster, self._deadline, BacklogReader(SharedSampler())
-        groups = reader.read(cluster, deadline)
+        cluster, deadline = self._cluster, self._deadline
+        names, unread = _endangered_groups(cluster, self._facts.sizes, deadline)
+        reader = BacklogReader(SharedSampler(groups=names))
+        groups = reader.read(cluster, deadline) if names else GroupReadings()
         backlogs = groups.backlogs
         for backlog_filter in hooks(lambda plugin: plugin.backlog_filter, BacklogFilter):
             backlogs = backlog_filter.select(cluster, self._view.topics, backlogs, deadline)
@@ -228,7 +234,7 @@ class _FactReader:
             partition_bytes={**local, **tiered_sizes(cluster, retention, deadline)},
         )
         self._add(evidence=evidence)
-        failures = [*reader.failures.values(), *hidden_groups(cluster, deadline).values()]
+        failures = [*unread, *reader.failures.values(), *hidden_groups(cluster, deadline).values()]
         for error in sorted(
             failures, key=lambda error: (isinstance(error, NotOffered), isinstance(error, AccessDenied))
         ):
@@ -261,6 +267,36 @@ class _FactReader:
             raise error
         if unknown := sorted(doubts.keys() - emptied):
             raise NotOffered(f"{with_noun('topic', unknown)} may be idle: {doubts[unknown[0]]}")
+
+
+def _endangered_groups(
+    cluster: Cluster, sizes: Mapping[str, Mapping[int, int]], deadline: Deadline
+) -> tuple[tuple[str, ...], list[LogctlError]]:
+    """Return the groups that may be near a loss, and what could not be read. Only these need the costly verdicts:
+    the groups with a lag whose unread records or offsets have used up half of their retention, or may have."""
+    found = lag_of_groups(cluster, GroupSelection(), deadline, times=AgePrecision.NONE)
+    behind = [(lag.group, row) for lag in found.groups for row in lag.partitions if row.lag]
+    rules, present_ms = read_retention(cluster, {row.topic for _, row in behind}, deadline), now_ms()
+    halves_ms = {
+        row[:2]: max(0, present_ms - own.retention_ms // 2)
+        for _, row in behind
+        if (own := rules.get(row.topic)) and own.retention_ms >= 0
+    }
+    spots = spots_at(cluster, halves_ms, halves_ms, False, deadline, may_be_slow=True).found
+
+    def is_near_a_limit(row: PartitionLag) -> bool:
+        own, spot, size_bytes = rules.get(row.topic), spots.get(row[:2]), sizes.get(row.topic, {}).get(row.partition)
+        if own is None or (row[:2] in halves_ms and not (spot and 0 <= spot.offset <= row.aged_offset)):
+            return True
+        unread_share = (row.lag or 0) / max(1, (row.log_end or 0) - (row.start or 0))
+        is_small = size_bytes is not None and not own.local and 2 * unread_share * size_bytes < own.retention_bytes
+        return own.retention_bytes >= 0 and not is_small
+
+    resting = (lag for lag in found.groups if not lag.group.members and lag.total)
+    expiries = ExpiryReader().read(cluster, resting, deadline).items()
+    names = [name for name, expiry in expiries if 2 * (present_ms - (expiry.since_ms or 0)) > expiry.retention_ms]
+    names += (group.name for group, row in behind if is_near_a_limit(row))
+    return tuple(dict.fromkeys(names)), list(found.failures.values())
 
 
 def _ask_for(right: str) -> str:

@@ -35,10 +35,13 @@ class SharedSampler:
     """The reader that comes first takes the sample, and the other reader waits for that sample."""
 
     def __init__(
-        self, clock: Callable[[], float] = time.monotonic, cpu_clock: Callable[[], float] = time.thread_time
+        self,
+        clock: Callable[[], float] = time.monotonic,
+        cpu_clock: Callable[[], float] = time.thread_time,
+        groups: tuple[str, ...] = (),
     ) -> None:
         self._shift_s = 0.0
-        self.monitor = LagMonitor(GroupSelection(), clock=lambda: self.now_s)
+        self.monitor = LagMonitor(GroupSelection(groups), clock=lambda: self.now_s)
         self._clock, self._reuse = clock, Reuse(cpu_clock)
         self._lock = threading.Lock()
         self._latest: JudgedSample | None = None
