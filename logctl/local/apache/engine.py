@@ -91,6 +91,7 @@ def _decide(
         kafka_home=kafka_home,
         heap=chosen.options.heap,
         settings=without_kept_metrics(chosen),
+        of_nodes=chosen.options.of_nodes,
     )
     first_node = local_nodes.read_properties(log_dir_of(folder, 1) / "meta.properties")
     if first_node and (stored is None or stored.engine != "apache"):

@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.metrics_listener import PASSWORD_SETTING, SETTING
 from logctl.common.system.private_folders import make_private_folder
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
@@ -69,8 +70,9 @@ class ApacheMember(NamedTuple):
 
 @dataclass(frozen=True)
 class ApacheLayout:
-    """The nodes and their settings. `engine` is "logctl" when the folder went back to the bundled engine. `heap` and
-    `settings` come from the start options of the folder, and `tier` from the settings; these are not saved here."""
+    """The nodes and their settings. `engine` is "logctl" when the folder went back to the bundled engine. `heap`,
+    `settings` and `of_nodes` come from the start options of the folder, and `tier` from the settings; these are not
+    saved here."""
 
     cluster_id: str
     members: tuple[ApacheMember, ...]
@@ -80,6 +82,7 @@ class ApacheLayout:
     settings: Mapping[str, str] = field(default_factory=dict)
     engine: str = "apache"
     tier: TierChoice | None = None
+    of_nodes: Mapping[int, Mapping[str, str]] = field(default_factory=dict)
 
     @property
     def brokers(self) -> list[ApacheMember]:
@@ -95,7 +98,7 @@ class ApacheLayout:
             data / APACHE_FOLDER,
             member.port,
             member.controller_port,
-            settings=self.settings,
+            settings={**self.settings, **self.of_nodes.get(member.node_id, {})},
             node_id=member.node_id,
             cluster_id=self.cluster_id,
             voters=self.voters,
@@ -192,7 +195,8 @@ def save(data: Path, layout: ApacheLayout) -> None:
 
 
 class ApacheOptions(NamedTuple):
-    """Options of a start; None where not given. `heap` and `settings`: those in effect, saved ones too."""
+    """Options of a start; None where not given. `heap` and `settings`: those in effect, saved ones too.
+    `of_nodes`: the settings of single nodes."""
 
     nodes: int | None = None
     controllers: str | None = None
@@ -201,6 +205,7 @@ class ApacheOptions(NamedTuple):
     kafka_home: str | None = None
     heap: str | None = None
     settings: Sequence[ConfigFileEntry] = ()
+    of_nodes: Mapping[int, Mapping[str, str]] = {}
 
 
 class ApacheFolderState(NamedTuple):
@@ -241,10 +246,18 @@ def decide(
         before,
         engine="apache",
         settings=settings,
+        of_nodes={node_id: _own_settings(node_id, own) for node_id, own in options.of_nodes.items()},
         heap=options.heap or HEAP,
         version=options.version or before.version,
         kafka_home=options.kafka_home or (None if options.version else before.kafka_home),
     )
+
+
+def _own_settings(node_id: int, stored: Mapping[str, str]) -> dict[str, str]:
+    """Return a node's own settings, without its addresses and its metrics endpoint, which stay in the folder for
+    logctl's broker. Raises UsageError."""
+    kept = _SET_BY_LAYOUT | {SETTING, PASSWORD_SETTING}
+    return given([ConfigFileEntry(name, text, f"node {node_id}") for name, text in stored.items() if name not in kept])
 
 
 def _new_members(options: ApacheOptions, has_first_node: bool, free_port: FreePort) -> tuple[ApacheMember, ...]:

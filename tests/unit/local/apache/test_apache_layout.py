@@ -65,6 +65,13 @@ def test_what_was_given_wins_over_what_is_derived() -> None:
     assert made.node(Path("data"), made.members[0]).properties()["min.insync.replicas"] == "1"
 
 
+def test_a_node_gets_its_own_settings_but_not_its_former_address(tmp_path: Path) -> None:
+    made = decided(nodes=3, of_nodes={2: {"broker.rack": "b", "listeners": "PLAINTEXT://:1"}})
+    nodes = [made.node(tmp_path, member).properties() for member in made.members]
+    assert [settings.get("broker.rack") for settings in nodes] == [None, "b", None]
+    assert "127.0.0.1:9093" in nodes[1]["listeners"]
+
+
 def test_the_directory_of_a_bundled_node_is_used_and_the_cluster_can_grow() -> None:
     assert decided(ApacheFolderState(cluster_id="theirs")).cluster_id == "theirs"
     made = decided(ApacheFolderState(cluster_id="theirs"), nodes=3)
