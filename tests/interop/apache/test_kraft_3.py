@@ -113,3 +113,11 @@ def test_what_the_release_lacks_is_named_with_the_release_that_has_it(
     kafka: ObservedKafka, line: str, release: str
 ) -> None:
     assert f" {release} " in kafka(line, 1).err
+
+
+def test_the_answers_need_no_newer_api(kafka: ObservedKafka) -> None:
+    """DescribeQuorum of this release has no addresses, so the controller is found in the brokers' settings."""
+    kafka("topic create asked --replica-assignment 2")
+    changes = json.loads(kafka("cluster changes --topic asked -o json").out)
+    assert (changes["source"], [change["action"] for change in changes["changes"]]) == ("metadata-log", ["created"])
+    assert "asked" in str(json.loads(kafka("cluster review single-replicas -o json").out)["findings"])

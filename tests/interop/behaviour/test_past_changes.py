@@ -3,8 +3,11 @@
 from contextlib import ExitStack
 
 from confluent_kafka import Producer
-from support.clusters.engine_matrix import ONE_NODE, OURS3, only
+from kafka.admin import NewTopic
+from support.clusters.engine_matrix import ONE_NODE, OURS, OURS3, only
 
+from logctl.admin.catalogue.read_registry import find_read
+from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.admin.metadata_log import ControllerLog
 
 
@@ -34,6 +37,21 @@ def test_a_change_by_apaches_tool_is_listed_without_an_author_and_marked_in_hist
         events = logctl(noun, "history", name, "--since", "5m", "-o", "json").json["events"]
         own = [(event["time_ms"], event["detail"]) for event in events if "retention.ms" in event["detail"]]
         assert own[1:] == [(last["at_ms"], last["summary"])]
+
+
+@only(OURS)
+def test_a_watch_stores_the_state_with_which_a_later_run_is_compared(cluster, logctl, fresh, reference, monkeypatch):
+    monkeypatch.setattr("logctl.admin.past_changes.sources._may", lambda *_: False)
+    with open_session(ClusterTarget(cluster.bootstrap), 60) as session:
+        look = find_read("cluster health").poller({})
+        for _ in range(2):
+            look(session._replace(watched=True))
+    name = fresh("orders")
+    reference.admin.create_topics([NewTopic(name, 2, 1)])
+    listed = logctl("cluster", "changes", "-o", "json").json
+    [created] = [change for change in listed["changes"] if change["name"] == name]
+    assert (listed["source"], created["action"]) == ("stored-states", "created")
+    assert created["after_ms"] < created["at_ms"]
 
 
 @only(OURS3)
