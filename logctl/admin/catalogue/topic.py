@@ -187,7 +187,9 @@ def size(
     prefixes: Annotated[
         tuple[str, ...], Argument("Add up the topics by these prefixes; the longest match counts.", "NAME,...")
     ] = (),
-    depth: Annotated[int | None, Argument("The number of parts of a name that make its prefix. Default: 1.")] = None,
+    depth: Annotated[
+        int | None, Argument("The number of parts of a name that make its prefix. Default: 1.", "N")
+    ] = None,
     since: Annotated[
         str | None, Argument("Show the mean write rates since this time. Default with --by: 1d.", "TIME")
     ] = None,

@@ -58,7 +58,7 @@ FUNCTIONS: Final[Mapping[str, Function]] = {
     "size_text": Function(size_text, "size_text(1536)", "bytes as text, such as `1.5 KiB`"),
     "duration_text": Function(duration_text, "duration_text(90000)", "milliseconds as text, such as `1 min 30 s`"),
     "time_text": Function(time_text, "time_text(1769860800000)", "milliseconds since 1970 as ISO 8601 in UTC"),
-    "markdown": Function(_markdown, "markdown(topic.name)", "a text as one line of Markdown that shows just that text"),
+    "markdown": Function(_markdown, "markdown('User:*')", "a text as one line of Markdown that shows just that text"),
     "sum": Function(sum, "sum([1, 2])", "the sum of a list"),
     "min": Function(lambda values: min(values, default=None), "min([1, 2])", "the lowest entry, or null"),
     "max": Function(lambda values: max(values, default=None), "max([1, 2])", "the highest entry, or null"),

@@ -68,7 +68,7 @@ def run(monkeypatch, tmp_path, capsys):
     session = Session(_NoCluster(), None, 1, {}, front_end=FrontEnd(warn=warn))
     monkeypatch.setattr("logctl.cli.record.input.check", lambda files: None)
     monkeypatch.setattr("time.time", lambda: 1.8e9)
-    monkeypatch.setattr("logctl.cli.shell.session.connected", lambda *_: nullcontext(session))
+    monkeypatch.setattr("logctl.cli.shell.session.connected", lambda *_, **__: nullcontext(session))
     monkeypatch.setattr("logctl.cli.shell.change.change", _begin_change)
     monkeypatch.setattr("logctl.cli.dash._check_terminal", lambda: None)
     monkeypatch.setattr("logctl.cli.dash.require_posix", lambda _: None)

@@ -1,8 +1,10 @@
 """A call that passes lint can be evaluated."""
 
 import json
+import random
 
 import pytest
+from markdown_it import MarkdownIt
 
 from logctl.admin.expressions.fields import InvalidPlaybook
 from logctl.admin.expressions.functions import FUNCTIONS, STANDARD_CALLS
@@ -37,3 +39,12 @@ def test_the_library_evaluates_every_call_that_lint_accepts():
 def test_lint_refuses_what_would_fail_in_the_run(text):
     with pytest.raises(InvalidPlaybook):
         linted(text)
+
+
+def test_markdown_shows_any_name_as_that_text():
+    chance = random.Random(1)
+    parts = [*"_*`[]()<>|~\\&#! a", "__", "&amp;", "<b>", "[x](y)", "a_b"]
+    for _ in range(500):
+        name = f"x{''.join(chance.choices(parts, k=8))}x"
+        [inline] = MarkdownIt("gfm-like", {"linkify": False}).parseInline(FUNCTIONS["markdown"].call(name))
+        assert [(token.type, token.content) for token in inline.children] == [("text", name)]
