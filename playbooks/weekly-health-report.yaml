@@ -43,15 +43,18 @@ steps:
       + recent_changes.lines.map(line, '- ' + markdown(line))
       + (size(recent_changes.lines) == 0 ? [] : [''])
       + recent_changes.notes.map(note, markdown(note))}
-  - name: forecast the disks
+  - name: list the brokers
     tell: >-
       ${['', '## Disks', '']
       + brokers.map(b, '- Broker ' + string(b.id) + ': leads ' + string(b.leaders)
         + (b.leaders == 1 ? ' partition, ' : ' partitions, ')
         + (b.replicas < b.leaders ? 'replicas unknown'
           : 'holds ' + string(b.replicas) + (b.replicas == 1 ? ' replica' : ' replicas'))
-        + ', disk ' + (b.disk_used == null ? 'unknown' : string(int(b.disk_used * 100.0 + 0.5)) + '% full'))
-      + volumes.map(v, '- Volume of ' + markdown(v.sentence)
+        + ', disk ' + (b.disk_used == null ? 'unknown' : string(int(b.disk_used * 100.0 + 0.5)) + '% full'))}
+  - name: forecast the disks
+    when: brokers.all(b, b.disk_used != null)
+    tell: >-
+      ${volumes.map(v, '- Volume of ' + markdown(v.sentence)
         + (size(v.not_forecast) == 0 ? '' : '; not forecast: ' + markdown(v.not_forecast.join('; '))))}
   - name: list the largest and the busiest topics
     tell: >-

@@ -23,6 +23,7 @@ NEEDED: dict[str, str] = {
     "record copy": "t u",
     "stream reset": "app --input-topic t",
     "topic history": "t",
+    "topic stats": "t",
     "topic trim": "t",
     "topic list --for": "--idle 1d",
     "topic alter": "t --replication-factor 2",

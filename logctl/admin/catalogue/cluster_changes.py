@@ -54,7 +54,8 @@ def changes(
         tuple[str, ...], Argument("Only changes of this topic or pattern, and of ACLs for it.", "TOPIC", "--topic")
     ] = (),
     principals: Annotated[
-        tuple[str, ...], Argument("Only the ACLs, quotas, passwords and tokens of this user.", "USER", "--principal")
+        tuple[str, ...],
+        Argument("Only the ACLs, quotas, passwords and tokens of this user.", "PRINCIPAL", "--principal"),
     ] = (),
     kinds: Annotated[
         tuple[str, ...],

@@ -21,6 +21,7 @@ from logctl.admin.configs.listing import (
     with_readable_values,
 )
 from logctl.admin.listings.listing import View
+from logctl.admin.listings.wording import with_noun
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.unused_options import warn_of_unused
 from logctl.security.secrets import looks_secret
@@ -137,17 +138,31 @@ def get(
     ],
     **selection: Any,
 ) -> View:
-    """Show the effective value of settings; for a single setting, print only the value."""
+    """Show the effective value of settings; for a single setting, print only the value.
+
+    A setting that a topic inherits from brokers with different values gets a row for each value.
+    """
+    from logctl.admin.configs.inheritance import split_settings
     from logctl.client.admin.configs import ALL_BROKERS
 
     named = _selected(session, **selection)
     found, failures = _described(session, named)
     items = []
     remarks = []
+    inheriting = [
+        entity.name
+        for entity, configs in found.items()
+        if entity.kind == "topic" and any(config.name in names and not config.is_set for config in configs)
+    ]
+    split = split_settings(session.cluster, inheriting, list(names), session.deadline)
     for entity, configs in found.items():
         known = {config.name: config for config in configs}
         for name in dict.fromkeys(names):
-            if name in known:
+            if entity.kind == "topic" and (entity.name, name) in split:
+                for value, brokers in split[entity.name, name].items():
+                    config = known[name]._replace(value=value, source=with_noun("broker", brokers, 99), layers=())
+                    items.append(setting_item(entity, config))
+            elif name in known:
                 items.append(setting_item(entity, known[name]))
                 if known[name].value is None and not known[name].sensitive:
                     remarks.append(_unset_remark(entity, known[name], known))

@@ -24,6 +24,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import ReadOutcome, View
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES, ListedMove, move_row
 from logctl.admin.moves.plan_listing import PLANNED
 from logctl.common.advice import Command
@@ -201,7 +202,12 @@ def _progress(session: Session, source: str | None, *, samples: bool) -> Poll:
 
 @read(RUNS)
 def list_(session: Session) -> View:
-    """List the cluster's past and running reassignments: this machine's, and those in a shared journal."""
+    """List the cluster's past and running reassignments: this machine's, and those in a shared journal.
+
+    A warning names the partitions that another tool or operator is moving.
+    """
+    from logctl.admin.changes.snapshot import moves
+    from logctl.admin.journal.history import DONE
     from logctl.admin.moves.journalled import listed_state, reassignments_of, targets_of
 
     records = reassignments_of(session.cluster, session.deadline, whole=True)
@@ -215,6 +221,12 @@ def list_(session: Session) -> View:
         }
         for number, record in enumerate(records)
     ]
+    listed = {target.place for record in records if record.outcome != DONE for target in targets_of(record)}
+    if others := sorted((moves(session.cluster, session.deadline) or {}).keys() - listed):
+        names = with_noun("partition", [f"{topic}:{number}" for topic, number in others])
+        session.front_end.warn(
+            f"a reassignment that this journal lacks is moving {names}; {Command('reassign status')} shows its progress"
+        )
     return RUNS.view(items, cluster_id=session.cluster.cluster_id)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
@@ -24,7 +25,7 @@ from logctl.admin.transactions.listing import (
     since_ms,
 )
 from logctl.common.durations import parse_duration_s
-from logctl.common.errors import LogctlError, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, UsageError
 from logctl.common.patterns import unmatched_regex
 from logctl.common.unused_options import warn_of_unused
 
@@ -78,7 +79,8 @@ def list_(
     Replaces kafka-transactions list.
     """
     from logctl.admin.transactions.states import checked_states, select_transactions
-    from logctl.client.admin.transactions import OPEN_STATES, Wanted
+    from logctl.client.admin.transactions import OPEN_STATES, Wanted, ids_may_be_hidden
+    from logctl.client.connection.link import NotOffered
 
     if longer_than is not None:
         warn_of_unused(session.front_end.warn, "with --duration-longer-than", {"--duration-filter": duration_filter})
@@ -99,7 +101,13 @@ def list_(
         }
         for one in found.transactions
     ]
-    return LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
+    view = LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
+    with suppress(NotOffered):
+        if ids_may_be_hidden(session.cluster, session.deadline):
+            hidden = AccessDenied("the list lacks the transactional ids that this user may not describe")
+            session.cluster.warn_operator(hidden.message)
+            return view._replace(reported_errors={"transactional ids": hidden})
+    return view
 
 
 @read(DESCRIBED, example="payments-1", watch=Repeat())

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from logctl.client.admin.configs import Config, Layer
+from logctl.client.admin.configs import Config, Layer, topic_configs_by_broker
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.common.amounts import in_unit_of
 
+_OF_ONE_BROKER: Final = ("broker", "settings file")
 TOPIC_SETTINGS: Final = {
     "compression.type": "compression.type",
     "compression.gzip.level": "compression.gzip.level",
@@ -73,3 +76,37 @@ def broker_defaults(configs: Iterable[Config]) -> BrokerDefaults:
                 levels = defaults.setdefault(TOPIC_SETTINGS.get(name, name), {})
                 levels.setdefault(_SET_ON.get(source, STATIC), in_unit_of(name, synonym, value))
     return defaults
+
+
+def split_settings(
+    cluster: Cluster, topics: Sequence[str], names: list[str], deadline: Deadline
+) -> dict[tuple[str, str], dict[str, list[int]]]:
+    """Return the brokers by value, for each topic and setting whose inherited value depends on the broker. One topic's
+    synonyms show whether the brokers differ at all."""
+    if not topics or len(cluster.brokers or cluster.lookup(deadline).brokers) < 2:
+        return {}
+    seen = topic_configs_by_broker(cluster, topics[:1], names, deadline)
+    own_layers = (
+        [layer for one in configs for layer in one.layers if layer.source in _OF_ONE_BROKER]
+        for configs in seen.values()
+    )
+    if len(set(map(tuple, own_layers))) < 2:
+        return {}
+    seen = topic_configs_by_broker(cluster, topics, names, deadline) if topics[1:] else seen
+    answers: dict[tuple[str, str], dict[int, Config]] = {}
+    for (broker, topic), configs in sorted(seen.items()):
+        for config in configs:
+            answers.setdefault((topic, config.name), {})[broker] = config
+    by_value = {setting: _brokers_by_value(configs) for setting, configs in answers.items()}
+    return {setting: brokers for setting, brokers in by_value.items() if len(brokers) > 1}
+
+
+def _brokers_by_value(configs: Mapping[int, Config]) -> dict[str, list[int]]:
+    """A value of the topic or of all brokers also counts for the brokers that have not applied it yet."""
+    if any(config.is_set for config in configs.values()):
+        return {}
+    common = next((config for config in configs.values() if config.source == "all brokers"), None)
+    brokers: dict[str, list[int]] = {}
+    for broker, config in configs.items():
+        brokers.setdefault((config if config.source == "broker" else common or config).shown, []).append(broker)
+    return brokers

@@ -485,6 +485,7 @@ def lag_clauses(item: Mapping[str, Any]) -> list[str]:
     shows_never = item["never_catches_up"] and item["lag_rate"] is not None and item["verdict"] != "stopped"
     is_partial = item["total_lag_is_minimum"] and item["total_lag"] is not None
     at_least = "at least " if item.get("time_lag_is_minimum") else ""
+    writes = f"producers write {'at least ' if is_partial or unknown_count else ''}"
     return [
         f"total lag {'at least ' if is_partial else ''}{count_text(item['total_lag'])}",
         *(f"{label} {text}" for label, text in figure_texts(item).items()),
@@ -501,7 +502,7 @@ def lag_clauses(item: Mapping[str, Any]) -> list[str]:
         ),
         *([f"oldest unread record {at_least}{time_lag_text(item)} old"] if item["time_lag_ms"] else []),
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
-        *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
+        *([f"{writes}{rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
         *([f"catches up in {duration_text(item['catch_up_ms'])}"] if shows_catch_up else []),
         *(["time to catch up: never"] if shows_never else []),
         *(

@@ -12,6 +12,7 @@ from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.listings.units import rate_text
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.moves.leftovers import (
     CLAIMS,
     UNCLAIMED,
@@ -64,7 +65,7 @@ class RemoveThrottles(NamedTuple):
 
 
 class _RestoreMinimums(NamedTuple):
-    """Put back each min.insync.replicas that an ended move has left lowered."""
+    """Put back each min.insync.replicas that an ended move has left lowered, and name the running moves."""
 
     def check(self) -> None:
         """Do nothing, because the operation has no arguments that can be wrong."""
@@ -73,7 +74,10 @@ class _RestoreMinimums(NamedTuple):
         return SnapshotRequest(None, resources=(MOVES, CLAIMS))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        return minimum_restoration(snapshot)
+        moving = sorted(snapshot.states.get(MOVES) or {})
+        message = f"the running reassignment of {with_noun('partition', moving)} will copy without a throttle"
+        advice = f"to remove only what no move needs, wait until {Command('reassign status')} reports the end"
+        return minimum_restoration(snapshot).with_consequences([warning("unthrottled", message, advice)] * bool(moving))
 
 
 class RemoveLeftovers(NamedTuple):

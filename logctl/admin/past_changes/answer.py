@@ -78,7 +78,7 @@ def _notes(
     if reading.source == "stored-states" or any(item["after_ms"] is not None for item in items):
         yield (
             "A comparison of two states gives an interval for a time, and misses a reverted change and a new password. "
-            "This command, `cluster health --watch` and the dashboard each store a state."
+            "Each listing of changes stores a state, and so do a watch of health and the dashboard."
         )
     for name, error in reading.unread.items():
         yield f"Not seen: {name}: {error.message}."

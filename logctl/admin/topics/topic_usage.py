@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.configs.inheritance import split_settings
 from logctl.admin.groups.commit_times import group_activity
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_applications import ApplicationTopic, application_topics
 from logctl.admin.groups.topic_readers import TopicReader, topic_readers
 from logctl.admin.groups.unread_count import count_unread
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.records.last_write import last_writes
 from logctl.admin.topics.figures import FigureMeter, TopicFigures
 from logctl.admin.topics.sizes import topic_sizes
@@ -21,6 +23,7 @@ from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.client.reading import connect_ahead, one_reading, together
 from logctl.client.routing import Cluster
+from logctl.common.advice import Command
 from logctl.common.errors import LogctlError
 
 _COMMITS_TIMEOUT_S: Final = 2.0
@@ -52,15 +55,16 @@ def topic_usage(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -
     share = deadline.at_most(deadline.left_s * _TIME_SHARE)
     with one_reading(cluster):
         connect_ahead(cluster)
-        of_records, of_groups, of_applications = together(
+        (of_records, split), of_groups, of_applications = together(
             cluster,
-            lambda: _figures(cluster, names, share),
+            lambda: together(cluster, lambda: _figures(cluster, names, share), lambda: _split(cluster, names, share)),
             lambda: _readers(cluster, topics, share),
             lambda: _owners(cluster, names, share),
         )
         sizes = _sizes(cluster, names, deadline.at_most(deadline.left_s / 2))  # last: a slow disk delays later answers
     (figures, failures), (readers, group_failures), (owners, owner_failures) = of_records, of_groups, of_applications
     group_failures |= owner_failures
+    figures |= _with_shortest_retention(cluster, figures, split)
     complete = {topic.name for topic in topics if not group_failures and not topic.internal}
     by_topic = {
         name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), name in complete, owners.get(name))
@@ -77,6 +81,30 @@ def _figures(
         return {entry.name: entry for entry in meter.look(cluster, names, deadline)}, meter.failures
     except LogctlError as error:
         return {}, {"offsets": error}
+
+
+def _split(cluster: Cluster, names: list[str], deadline: Deadline) -> dict[tuple[str, str], dict[str, list[int]]]:
+    with suppress(LogctlError):
+        return split_settings(cluster, names, ["retention.ms", "retention.bytes"], deadline)
+    return {}
+
+
+def _with_shortest_retention(
+    cluster: Cluster, figures: Mapping[str, TopicFigures], split: Mapping[tuple[str, str], Mapping[str, list[int]]]
+) -> dict[str, TopicFigures]:
+    """Return the topics that inherit different limits from the brokers, with the lowest: any replica can lead."""
+    lowest: dict[str, TopicFigures] = {}
+    for (topic, setting), brokers in split.items():
+        if topic in figures:
+            limit: Any = min(map(int, brokers), key=lambda value: (value < 0, value))
+            lowest[topic] = lowest.get(topic, figures[topic])._replace(**{setting.replace(".", "_"): limit})
+    if lowest:
+        check = Command("cluster health differing-settings")
+        cluster.warn_operator(
+            f"the retention of {with_noun('topic', sorted(lowest))} depends on the broker, and the shortest is shown; "
+            f"{check} names the brokers"
+        )
+    return lowest
 
 
 def _owners(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, Final, TypedDict
@@ -100,7 +101,10 @@ USAGE_COLUMNS: Final = (
     _column("SIZE", "size_bytes", lambda usage: size_text(usage["size_bytes"])),
     _column("RECORDS", "records", lambda usage: count_text(usage["records"]), USEFUL),
     _column("LAST-WRITE", "last_write_ms", last_write_text),
-    _column("RETENTION", "retention_ms", _retention_text, DETAIL)._replace(key=lambda item: retained_ms(item["usage"])),
+    _column("RETENTION", "retention_ms", _retention_text, DETAIL)._replace(
+        value=lambda item: -1 if (age_ms := retained_ms(item["usage"])) == math.inf else age_ms,
+        key=lambda item: retained_ms(item["usage"]),
+    ),
     Column(
         "READERS",
         lambda item: _reader_names(item["usage"]),

@@ -76,6 +76,7 @@ def test_a_user_who_may_only_describe_is_told_what_is_hidden(secured, tmp_path):
 
     logctl(f"{describing} --cluster --topic * --group *")
     settles(review, (["seen", "unseen"], set()))
+    assert [logctl(f"txn list {login}").json["complete"] for login in (as_viewer, "-o json")] == [False, True]
     of_viewer = logctl(f"cluster review {as_viewer}").json["findings"]
     assert [(found["name"], found["names"]) for found in of_viewer] == [
         (found["name"], found["names"]) for found in findings(logctl)

@@ -262,7 +262,7 @@ def test_unreported_disks_and_replicas_are_not_called_fine(site):
     assert "does not report replicas" in site.run("event-hubs", "partition list --under-replicated").err
     assert "does not report replicas" in site.run("event-hubs", "playbook run preferred-leaders -y", 1).err
     report = site.run("event-hubs", "playbook run weekly-health-report").out
-    assert (report.count("does not"), report.count("replicas unknown")) == (1, 3)
+    assert (report.partition("## Risks")[0].count("does not"), report.count("replicas unknown")) == (1, 3)
 
 
 def test_the_dashboard_asks_for_no_permission_that_cannot_help(site, monkeypatch):

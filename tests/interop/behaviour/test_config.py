@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.clusters.engine_matrix import ONE_NODE, MatrixCluster, ReferenceClients
+from support.clusters.engine_matrix import ONE_NODE, MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
 
 Logctl = Callable[..., CommandResult]
@@ -227,3 +227,24 @@ def test_a_value_spelt_otherwise_is_the_same_value(logctl: Logctl, fresh: Fresh,
         "the cluster already matches the state files"
         in logctl("state", "plan", str(file), "--exit-code", "--delete").out
     )
+
+
+@only("ours3", "apache3")
+def test_a_retention_that_depends_on_the_broker_is_not_shown_as_one_brokers(logctl: Logctl, topic: str) -> None:
+    def values() -> dict[str, str]:
+        rows = logctl("config", "get", "--topic", topic, "retention.ms", "-o", "json").json["settings"]
+        return {row["value"]: row["source"] for row in rows}
+
+    [inherited] = values()
+    logctl("config", "set", "--broker", "3", "log.retention.ms=9999999999", "-y")
+    try:
+        assert values() == {inherited: "brokers 1, 2", "9999999999": "broker 3"}
+        for address in logctl("node", "list", "-o", "json").json["nodes"]:
+            listed = logctl(
+                "topic", "list", topic, "--usage", "-o", "json", "-b", f"{address['host']}:{address['port']}"
+            )
+            assert listed.json["topics"][0]["usage"]["retention_ms"] == int(inherited)
+        logctl("config", "set", "--topic", topic, "retention.ms=8888888888", "-y")
+        assert values() == {"8888888888": "topic"}
+    finally:
+        logctl("config", "unset", "--broker", "3", "log.retention.ms", "-y")

@@ -159,6 +159,9 @@ def test_a_move_is_shown_and_is_no_outage(logctl: Logctl, moving: str) -> None:
     assert "ADDING  REMOVING" in logctl("topic", "describe", moving).out
     assert logctl("topic", "describe", moving, "--under-replicated-partitions", "-o", "name").out == ""
     assert logctl("partition", "list", moving, "--under-replicated", "-o", "name").out == ""
+    assert f"{moving}:0" in logctl("reassign", "list").err
+    clearing = logctl("reassign", "throttle", "clear", "--all", "--dry-run", "-o", "json").json
+    assert "unthrottled" in [consequence["kind"] for consequence in clearing["consequences"]]
 
 
 @only("ours3", "apache3")

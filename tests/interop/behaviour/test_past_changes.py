@@ -9,6 +9,7 @@ from support.clusters.engine_matrix import ONE_NODE, OURS, OURS3, only
 from logctl.admin.catalogue.read_registry import find_read
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.admin.metadata_log import ControllerLog
+from logctl.wire.records import iter_batches
 
 
 def edits(document, name):
@@ -35,8 +36,8 @@ def test_a_change_by_apaches_tool_is_listed_without_an_author_and_marked_in_hist
     [*_, last] = listed["changes"]
     for noun in ("group", "topic"):
         events = logctl(noun, "history", name, "--since", "5m", "-o", "json").json["events"]
-        own = [(event["time_ms"], event["detail"]) for event in events if "retention.ms" in event["detail"]]
-        assert own[1:] == [(last["at_ms"], last["summary"])]
+        own = [(event["time_ms"], event["detail"]) for event in events if name in event["detail"]]
+        assert [event for event in own if ", by " not in event[1]] == [(last["at_ms"], last["summary"])]
 
 
 @only(OURS)
@@ -68,10 +69,9 @@ def test_the_read_of_a_controller_continues_after_its_death(cluster, logctl, fre
             places.append(reader.place)
             if len(places) == 2:
                 outage.enter_context(cluster.killed(leader))
-            return read(reader, offset)
+            return bytes(next(iter_batches(read(reader, offset)))) if len(places) < 3 else read(reader, offset)
 
         monkeypatch.setattr(ControllerLog, "read", read_after_a_kill)
-        monkeypatch.setattr("logctl.client.admin.metadata_log._PIECE_BYTES", 1000)
         listed = logctl("cluster", "changes", "--controller-config", str(login), "--timeout", "2m", "-o", "json").json
     assert len(set(places)) == 2
     assert [edit[:3] for edit in edits(listed, name)[1:]] == [("retention.ms", "2592000000", "2678400000")]

@@ -200,6 +200,8 @@ def test_no_retention_limit_is_the_longest():
     limits = {"forever": ("delete", -1), "hour": ("delete", 3_600_000), "compacted": ("compact", 1)}
     topics = [{"name": name, "usage": {"cleanup_policy": a, "retention_ms": b}} for name, (a, b) in limits.items()]
     assert laid_out(View("topics", topics, USAGE_COLUMNS), Layout(Format.NAME, terms="retention<1d")) == "hour\n"
+    rows = laid_out(View("topics", topics, USAGE_COLUMNS[3:4]), Layout(Format.CSV)).split()
+    assert rows[1:] == ["-1", "3600000", "-1"]
 
 
 def test_an_unknown_column_is_text_if_a_row_contains_the_term():

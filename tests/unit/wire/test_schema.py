@@ -95,7 +95,7 @@ def test_identifiers_are_written_as_kafka_writes_them() -> None:
 
 
 def test_every_api_is_found_by_key_and_by_name() -> None:
-    assert len(API) == len(BY_NAME) == 104
+    assert len(API) == len(BY_NAME) == 105
     assert BY_NAME["CreateTopics"].module_name == "create_topics"
     for api in API.values():
         assert api.request.api_key == api.response.api_key == api.key
