@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.acls.rules import ANYONE, rule_of_text
 from logctl.admin.past_changes.model import KINDS, ClusterChange
+from logctl.client.names import refuse_partitions
 from logctl.common.errors import UsageError
 from logctl.common.patterns import is_pattern, literal_prefix, matches
 
@@ -23,6 +24,7 @@ class ChangeFilter(NamedTuple):
 
     def check(self, present_ms: int) -> None:
         """Raise UsageError for a wrong argument."""
+        refuse_partitions(self.topics)
         for kind in self.kinds:
             if kind not in KINDS:
                 raise UsageError(f"--kind {kind}: there is no such kind of change", f"choose from: {', '.join(KINDS)}")

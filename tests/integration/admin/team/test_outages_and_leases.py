@@ -130,7 +130,8 @@ def test_an_abandoned_move_is_named_by_its_id_and_before_its_throttle(team):
     plan_id = abandoned_move(ann, "left", "reassign move left --to 2 --throttle 1MiB -y")
     assert f"`logctl audit resume {plan_id} -b" in bob("reassign", "status", code=6).out
     [health] = bob.json("cluster", "health", code=None)["clusters"]
-    assert [cause["kind"] for cause in health["causes"]][:2] == ["change-abandoned", "throttle-left"]
+    kinds = [cause["kind"] for cause in health["causes"] if "no-spare-replica" not in cause["name"]]  # of earlier tests
+    assert kinds[:2] == ["change-abandoned", "throttle-left"]
     bob("audit", "resume", plan_id, "-y")
 
 
