@@ -102,7 +102,14 @@ _FORECAST_COLUMNS: Final = (
     plain("FORECAST", "forecast"),
     size("DAILY-WRITES", "written_bytes_per_day", wide=True),
     duration("FULL-IN", "full_in_ms", wide=True),
-    plain("LEVEL", "level_ratio", number=True, wide=True),
+    Column(
+        "LEVEL",
+        lambda row: None if row["level_ratio"] is None else f"{row['level_ratio']:.0%}",
+        number=True,
+        wide=True,
+        value=lambda row: row["level_ratio"],
+        unit="share",
+    ),
     duration("OBSERVED", "observed_ms", wide=True),
 )
 
