@@ -55,16 +55,15 @@ def topic_usage(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -
     share = deadline.at_most(deadline.left_s * _TIME_SHARE)
     with one_reading(cluster):
         connect_ahead(cluster)
-        (of_records, split), of_groups, of_applications = together(
+        of_records, of_groups, of_applications = together(
             cluster,
-            lambda: together(cluster, lambda: _figures(cluster, names, share), lambda: _split(cluster, names, share)),
+            lambda: _figures(cluster, names, share),
             lambda: _readers(cluster, topics, share),
             lambda: _owners(cluster, names, share),
         )
         sizes = _sizes(cluster, names, deadline.at_most(deadline.left_s / 2))  # last: a slow disk delays later answers
     (figures, failures), (readers, group_failures), (owners, owner_failures) = of_records, of_groups, of_applications
     group_failures |= owner_failures
-    figures |= _with_shortest_retention(cluster, figures, split)
     complete = {topic.name for topic in topics if not group_failures and not topic.internal}
     by_topic = {
         name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), name in complete, owners.get(name))
@@ -78,9 +77,13 @@ def _figures(
 ) -> tuple[dict[str, TopicFigures], dict[str, LogctlError]]:
     meter = FigureMeter(last_writes=last_writes)
     try:
-        return {entry.name: entry for entry in meter.look(cluster, names, deadline)}, meter.failures
+        found, split = together(
+            cluster, lambda: meter.look(cluster, names, deadline), lambda: _split(cluster, names, deadline)
+        )
     except LogctlError as error:
         return {}, {"offsets": error}
+    figures = {entry.name: entry for entry in found}
+    return figures | _with_shortest_retention(cluster, figures, split), meter.failures
 
 
 def _split(cluster: Cluster, names: list[str], deadline: Deadline) -> dict[tuple[str, str], dict[str, list[int]]]:

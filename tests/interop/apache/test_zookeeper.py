@@ -5,6 +5,7 @@ ZOOKEEPER_KAFKA=2.8.2 pytest tests/interop/apache/test_zookeeper.py      the sam
 
 from __future__ import annotations
 
+import json
 import shutil
 import signal
 import subprocess
@@ -52,6 +53,19 @@ def test_health_names_zookeeper_and_leaves_out_the_quorum(kafka: Kafka) -> None:
     assert health.count("this cluster uses ZooKeeper") == 1
     assert "DescribeQuorum" not in health
     assert "this cluster uses ZooKeeper" in kafka("cluster quorum", 1).err
+
+
+def test_the_answers_need_neither_a_quorum_nor_a_metadata_log(kafka: Kafka) -> None:
+    kafka("cluster changes")
+    kafka("topic create asked --replica-assignment 2")
+    wait_until(lambda: json.loads(kafka("cluster changes --topic asked -o json").out)["changes"], "the new topic")
+    assert json.loads(kafka("cluster changes -o json").out)["source"] == "stored-states"
+    assert (
+        json.loads(kafka("cluster health --without 2 -o json", code=1).out)["clusters"][0]["without"]["verdict"]
+        == "never"
+    )
+    assert "asked" in kafka("cluster review single-replicas").out
+    kafka("topic delete asked -y")
 
 
 def test_a_topic_is_created_deleted_and_created_again(kafka: Kafka) -> None:
