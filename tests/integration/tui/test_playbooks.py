@@ -56,7 +56,7 @@ def test_a_report_runs_read_only_without_a_confirmation(node):
         dash.wait_for("Fail on")
         dash.press("enter")
         screen = dash.wait_for("weekly-health-report: done")
-        assert "Broker 1: leads" in screen
+        assert "- No finding" in screen
         assert "each topic" not in screen
 
 

@@ -59,7 +59,7 @@ def runner(env: Mapping[str, str]) -> Logctl:
 
     def run(line: str, code: int = 0, **more: str) -> CommandResult:
         words = tuple(shlex.split(line))
-        is_change = words[0] not in ("cluster", "record", "context")
+        is_change = words[0] not in ("cluster", "record", "context", "txn")
         done = run_command(*words, *["-y"] * is_change, env={**env, **more})
         assert done.code == code, f"{line} ended with {done.code}:\n{done.out}{done.err}"
         hold_to_schema(words, done, env)
