@@ -55,7 +55,7 @@ def changes(
     ] = (),
     principals: Annotated[
         tuple[str, ...],
-        Argument("Only the ACLs, quotas, passwords and tokens of this user.", "PRINCIPAL", "--principal"),
+        Argument("Only the ACLs, quotas, passwords and tokens of this user or pattern.", "PATTERN", "--principal"),
     ] = (),
     kinds: Annotated[
         tuple[str, ...],

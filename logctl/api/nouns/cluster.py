@@ -35,7 +35,7 @@ class ClusterCommands(Commands):
             since: Begin this long ago, such as 12h, or at a time. Default: 24h, or all of a folder.
             until: End this long ago, or at a time. Default: now.
             topic: Only changes of this topic or pattern, and of ACLs for it.
-            principal: Only the ACLs, quotas, passwords and tokens of this user.
+            principal: Only the ACLs, quotas, passwords and tokens of this user or pattern.
             kind: Only this kind: topic, broker, acl, quota, user, token, group, client-metrics, feature.
             folder: Read this copy of a node's folder __cluster_metadata-0, and no cluster.
             controller_config: Client properties for the controller listener, if its login differs.
