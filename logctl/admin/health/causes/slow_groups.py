@@ -35,6 +35,7 @@ from logctl.admin.lag.words import (
 )
 from logctl.admin.listings.units import duration_text, rate_count_text, rate_text
 from logctl.admin.listings.wording import counted
+from logctl.admin.past_changes.model import UNKNOWN
 
 if TYPE_CHECKING:
     from logctl.admin.lag.quotas import ReachedQuota
@@ -162,9 +163,10 @@ def quota_cause(evidence: Evidence, group: str, quota: ReachedQuota, effects: It
         when = moment_text(other.at_ms, evidence.now_ms)
         if other.after_ms is not None:
             when = f"between {moment_text(other.after_ms, evidence.now_ms)[3:]} and {when[3:]}"
-        former = f"from {rate_text(float(other.old))}" if other.old else "from no limit"
-        detail = f"changed {former} {when}, not by a journalled plan: {quota}"
-        if other.old and float(other.old) > quota.rate:
+        old_rate = float(other.old) if other.old and other.old != UNKNOWN else 0.0
+        former = rate_text(old_rate) if old_rate else "an unknown value" if other.old else "no limit"
+        detail = f"changed from {former} {when}, not by a journalled plan: {quota}"
+        if old_rate > quota.rate:
             remedies = [change_remedy("restore the former quota", "quota set", limits={_LIMIT: other.old}, **subject)]
     elif change and change.rate == quota.rate:
         since_ms = max(change.at_ms, onset.at_ms) if onset else None

@@ -108,6 +108,7 @@ def test_a_quota_holds_a_group_back_no_earlier_than_it_was_set(onset_age_ms, age
     [
         ("65536", False, f"quota set {READS}=65536 --client app"),
         (None, False, f"quota unset {READS} --client app"),
+        ("(unknown)", False, f"quota unset {READS} --client app"),
         ("65536", True, "audit undo p1"),
     ],
 )
