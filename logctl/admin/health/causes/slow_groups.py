@@ -22,6 +22,7 @@ from logctl.admin.health.causes.model import (
     Cause,
     cause,
     change_remedy,
+    positional,
     read_remedy,
     undo_remedy,
 )
@@ -95,10 +96,9 @@ def slow_cause(evidence: Evidence, backlog: Backlog) -> Cause | None:
         details.append(f"{partition_name(entry)} has {verdict.hot_share:.0%} of its topic's load")
         if key := evidence.hot_keys.get(entry[:2]):
             details[-1] += f", and one key has {key.share:.0%} of its newest records"
-            words = ["topic", "stats", *(["--"] if entry.topic.startswith("-") else []), entry.topic]
             remedies = [
                 record_remedy("show a record with that key", *entry[:2], key.offset) | {"record": None},
-                read_remedy("show the hottest keys", words),
+                read_remedy("show the hottest keys", ["topic", "stats", *positional(entry.topic)]),
             ]
     if verdict.progress == "catching-up" and not is_growing:
         hint = f"wait for the group to catch up; to be faster: {hint}"
